@@ -19,7 +19,7 @@ export interface Ingestion {
   readonly history: HistoryIntake;
   /** Limits the bytes in flight from callers. */
   readonly budget: ByteBudget;
-  /** Limits the writes that hold a part of `budget` while the CPU is saturated. */
+  /** Limits the writes that hold a part of `budget` while the CPU of a cluster's member is saturated. */
   readonly shedder: LoadShedder;
   readonly telemetry: Telemetry;
   readonly failedWrites: FailedWrites;
@@ -82,7 +82,8 @@ export function composeIngestion(
     foreign: intake.forProtocol(foreignRules),
     // An import limits its batches by their bytes, and its readers have already converted the timestamps.
     history: intake.forHistory({ ...foreignRules, samplesMax: 1_000_000, exactTimestamps: true }),
-    budget: new ByteBudget(budgetsOf(config).agents, shedder),
+    // A standalone broker has no heartbeats to protect, so it queues a burst instead of refusing it.
+    budget: new ByteBudget(budgetsOf(config).agents, cluster && shedder),
     shedder,
     telemetry: new Telemetry(steadyClock, intake.counters),
     failedWrites: new FailedWrites(intake.rejected),
