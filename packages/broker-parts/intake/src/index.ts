@@ -13,7 +13,7 @@ export {
   defaultBatcherOptions,
   type Write,
 } from "./batcher.ts";
-export { ByteBudget, OverloadError, type RequestGate } from "./byte-budget.ts";
+export { ByteBudget } from "./byte-budget.ts";
 export { type Collision, Collisions } from "./collisions.ts";
 export type { SampleTable } from "./columns/sample-table.ts";
 export { createCounters, type IntakeCounters } from "./counters.ts";

@@ -1,5 +1,6 @@
 /** Exports for mon's other packages. They are not part of the API. */
 
+export { OverloadError, type RequestGate } from "./byte-budget.ts";
 export { columnRowsMin, rowBytesMaxOf } from "./columns/row-range.ts";
 export { submitAsReports } from "./columns/submit-tables.ts";
 export {

@@ -1,4 +1,5 @@
-import { ByteBudget, OverloadError } from "@mon/intake";
+import { ByteBudget } from "@mon/intake";
+import { OverloadError } from "@mon/intake/internal";
 import { isOutOfRoom, Reservation } from "@mon/rpc";
 import { expect, it } from "vitest";
 import { Admission } from "../src/services/admission.ts";

@@ -1,4 +1,5 @@
-import { type ByteBudget, type Outcome, OverloadError } from "@mon/intake";
+import type { ByteBudget, Outcome } from "@mon/intake";
+import { OverloadError } from "@mon/intake/internal";
 
 /** How long a batch waits for room before it is refused, in milliseconds. */
 const waitMsMax = 5_000;
