@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
+import { readdirSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
@@ -10,6 +11,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
+import { BrokerCluster } from "./support/broker-cluster.ts";
 import { reportOf } from "./support/reports.ts";
 
 const query = "/api/v1/query?query=1";
@@ -63,6 +65,22 @@ describe.runIf(process.platform === "linux")("with a limit on open files", () =>
       }),
     );
     expect((await broker.monitor.push(push())).outcome).toMatchObject({ reportsStored: 1 });
+  });
+
+  it("idle connections to the peer port leave descriptors too, and a broker can still join", async () => {
+    await using cluster = await BrokerCluster.start(["a"]);
+    const broker = cluster.broker("a");
+    setLimit(broker, 256);
+    await open(broker.peerPort!, 300);
+    await broker.logged("closed a connection at the limit on open files");
+    expect(readdirSync(`/proc/${broker.pid}/fd`).length).toBeLessThan(128);
+    expect((await broker.admin.status({})).findings).toContainEqual(
+      expect.objectContaining({
+        summary: expect.stringMatching(`open files \\(256.* on port ${broker.peerPort}`),
+      }),
+    );
+    await cluster.add("b");
+    await cluster.settled(["a", "b"]);
   });
 
   it("a broker without any free descriptor reports its status, and stores samples afterwards", async () => {

@@ -49,7 +49,7 @@ export const rejectionCauses: ReadonlyMap<string, RejectionAdvice> = new Map(
     name_refused: refused("host name of the URL not allowed", "add the name to listen.hostNames"),
     connection_limit: refused(
       "too many connections",
-      "open fewer connections, or raise limits.connectionsPerAddressMax or limits.connectionsMax",
+      "open fewer connections, or raise the limit that was reached: limits.connectionsPerAddressMax, limits.connectionsMax or that on open files",
     ),
     unavailable: refused(
       "broker unavailable or overloaded",

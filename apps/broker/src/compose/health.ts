@@ -54,6 +54,9 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
   const certificates: Health["certificates"] = () => certificateFactsOf({ callers: tls, peers: peerTls });
   const refusedNames = new RefusedNames(monotonicNow);
   const connectionRefusals = new ConnectionRefusals(monotonicNow, logger);
+  cluster?.onConnectionClosed((closed) =>
+    connectionRefusals.add({ refused: "connection", limit: "connectionsMax", ...closed }),
+  );
   const collisions = new Collisions(monotonicNow, (hostId) => observed().scrapeGroups.hasHost(hostId));
   const lifecycle = new Lifecycle(
     {

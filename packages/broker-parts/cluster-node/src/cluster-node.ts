@@ -63,6 +63,7 @@ import { PeerGate } from "./peers/peer-gate.ts";
 import { addPeerRoutes } from "./peers/peer-routes.ts";
 import { PeerServer } from "./peers/peer-server.ts";
 import type { PeerTls } from "./peers/peer-tls.ts";
+import type { ClosedConnection } from "./peers/unused-connections.ts";
 import { ClusterBackup } from "./recovery/cluster-backup.ts";
 import { forwardTo } from "./shared-store/forwarding.ts";
 
@@ -425,6 +426,11 @@ export class ClusterNode {
   /** Why a member, which may be this broker, should get no work that others can do. It is undefined for one that is healthy or dead. */
   impairmentOf(nodeId: string): Impairment | undefined {
     return this.#heartbeats?.health.impairmentOf(nodeId);
+  }
+
+  /** Sets the listener for the idle connections that the peer port closes at its limit. */
+  onConnectionClosed(listener: (closed: ClosedConnection) => void): void {
+    this.#server.unused.onClosed = listener;
   }
 
   /** Whether a member's silence may be due to stalls of this process. */

@@ -2,4 +2,5 @@
 
 export { JsonFile } from "./json-file.ts";
 export { residentMemoryBytes } from "./memory-limit.ts";
+export { readOpenFilesLimit } from "./open-files-limit.ts";
 export { durableWriter, replaceFile } from "./write-durably.ts";

@@ -31,11 +31,13 @@ import {
 } from "@mon/rpc";
 import { isPlainGrpc } from "@mon/rpc/grpc";
 import type { Logger } from "@mon/runtime";
+import { readOpenFilesLimit } from "@mon/runtime/internal";
 import { addressKey, certificateKey } from "./call-context.ts";
 import type { PeerGate } from "./peer-gate.ts";
 import type { PeerTls } from "./peer-tls.ts";
 import { answerPlain, type PlainHandler } from "./plain-handler.ts";
 import { pathOfMethod, plainMethods } from "./plain-methods.ts";
+import { UnusedConnections } from "./unused-connections.ts";
 
 /** Bytes that a peer may send ahead of the reader on one connection. */
 const sessionWindowBytes = 4_194_304;
@@ -92,6 +94,7 @@ export interface PeerServerDeps {
  * Raft log is reopened after a disk failure.
  */
 export class PeerServer {
+  readonly unused: UnusedConnections = new UnusedConnections(readOpenFilesLimit);
   readonly #server: Http2Server;
   readonly #guard: SessionGuard;
   readonly #gate: PeerServerDeps["gate"];
@@ -131,6 +134,7 @@ export class PeerServer {
     this.#server.on("stream", (stream: ServerHttp2Stream) => stream.on("error", () => {}));
     this.#guard = new SessionGuard(peerLimits, Math.random);
     this.#guard.guard(this.#server);
+    this.#server.on("connection", (socket) => this.unused.add(socket));
   }
 
   /** Uses renewed certificates for all further connections. */
@@ -166,6 +170,7 @@ export class PeerServer {
   async #serve(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
     const { session } = request.stream;
     const address = session?.socket?.remoteAddress ?? "";
+    if (session?.socket !== undefined) this.unused.markUsed(session.socket);
     const certificate = certificateOf(session);
     const refusal = this.#gate.refusalOf({ certificate, address, operation: pathOf(request).slice(1) });
     if (refusal !== undefined) {

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readOpenFilesLimit } from "@mon/runtime/internal";
 
 /** The share of the descriptors that is kept for the store, other brokers and receivers, and its bounds. */
 const reserve = { share: 1 / 8, min: 128, max: 1_024 } as const;
@@ -32,14 +32,5 @@ export class DescriptorBudget {
   /** Call it for each new connection. */
   refresh(): void {
     if (this.#connections++ % connectionsPerRead === 0) this.#limit = this.#readLimit() ?? this.#limit;
-  }
-}
-
-/** Only Linux has this file, and reading it needs a free descriptor. */
-function readOpenFilesLimit(): number | undefined {
-  try {
-    return Number(/^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"))![1]);
-  } catch {
-    return undefined;
   }
 }
