@@ -40,6 +40,13 @@ it.runIf(isFull)(
 
     await Promise.all(["x1", "x2"].map((nodeId) => cluster.broker(nodeId).kill()));
     await cluster.store("z1", reportsOf(30, 30));
+    const silentMs = async () =>
+      (await admin.listMembers({})).members.slice(0, 2).map((one) => one.silentMs!);
+    await expect.poll(async () => (await silentMs()).every((ms) => ms > 5_000n), waiting).toBe(true);
+    await expect(admin.setRing({ zoneQuorum: false })).rejects.toThrow("start or remove x1, x2 first");
+    await expect(admin.changeConfig({ set: { "cluster.copies": "2" } })).rejects.toThrow(
+      "start or remove x1, x2",
+    );
     expect(await read()).toEqual({ samples: 60, missing: [] });
 
     for (const nodeId of ["x1", "x2"]) await vi.waitFor(() => admin.remove({ nodeId }), waiting);

@@ -13,7 +13,7 @@ export function zoneQuorumNotes({ ring, zoneQuorum }: GetRingResponse): string[]
   if (!applies) return ["the zone quorum is on, but applies only with three zones and three copies"];
   const rule = "an acknowledgement needs copies in two zones";
   return unconfirmed.length === 0
-    ? [`${rule}, and results stay complete without any one zone`]
+    ? [`${rule}, so the cluster tolerates the loss of one zone at a time`]
     : [`${rule}; older data has yet to be confirmed by: ${printable(unconfirmed.join(", "))}`];
 }
 

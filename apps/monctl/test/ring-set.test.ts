@@ -107,11 +107,38 @@ it("ring set --zone-quorum switches the setting, unless the broker would ignore 
   expect([(await set("off")).code, (await set("yes")).code, changes]).toEqual([0, 2, [true, false]]);
 });
 
+it("ring set names the zone quorum, and does not give it up while a zone is silent (P5)", async () => {
+  let health: PeerHealth = PeerHealth.SUSPECT;
+  const members = ring.members.map((member) => ({ ...member, zone: member.nodeId }));
+  await using broker = await startBroker({
+    admin: {
+      getRing: () => ({
+        ring: { ...ring, members, parameters: { ...ring.parameters, replicationFactor: 3 } },
+        zoneQuorum: { isOn: true, applies: true, coveredZones: ["b1", "b2", "b3"] },
+      }),
+      listMembers: () => ({ members: [{ facts: { nodeId: "b1" }, health }] }),
+      setRing: () => ({ isPending: true }),
+    },
+  });
+  const set = (...args: string[]) => runToEnd(["ring", "set", ...args, "--broker", broker.url]);
+  const stderr = expect.stringContaining("start or remove b1 first");
+  for (const change of ["--zone-quorum=off", "--copies=2", "--zone=b2=east"]) {
+    expect(await set(change, "--dry-run")).toMatchObject({ code: 0, stderr });
+    expect(await set(change, "--yes")).toMatchObject({ code: 6, stderr });
+  }
+  expect((await set("--weight=b2=200")).code).toBe(0);
+  health = PeerHealth.ALIVE;
+  expect((await set("--zone-quorum=off", "--dry-run")).stderr).toContain("zone quorum from on to off");
+  const done = await set("--zone-quorum=off");
+  expect(done).toMatchObject({ code: 0, stderr: expect.stringContaining("zone quorum from on to off") });
+  expect(done.stdout + done.stderr).not.toContain("another holder");
+});
+
 it.each([
   [{ isOn: false }, "the zone quorum is off"],
   [{ isOn: true }, "applies only with three zones"],
   [{ isOn: true, applies: true, unconfirmed: ["b2"] }, "has yet to be confirmed by: b2"],
-  [{ isOn: true, applies: true }, "results stay complete without any one zone"],
+  [{ isOn: true, applies: true }, "tolerates the loss of one zone at a time"],
 ])("ring describes the zone quorum %j", async (zoneQuorum, text) => {
   const members = ring.members.map((member) => ({ ...member, zone: member.nodeId }));
   await using broker = await startBroker({

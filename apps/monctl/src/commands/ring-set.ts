@@ -1,11 +1,12 @@
 import { type RingState as ClusterRing, previewRing, ringOf } from "@mon/cluster";
-import { allowsZoneQuorum } from "@mon/cluster/internal";
-import { type ListMembersResponse, MemberState } from "@mon/proto";
+import { allowsZoneQuorum, coverageProblem } from "@mon/cluster/internal";
+import { type ListMembersResponse, MemberState, type ZoneQuorum } from "@mon/proto";
 import type { Command } from "commander";
 import { confirmed } from "../confirm.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples, gather } from "../help.ts";
+import { isAlive } from "../removal-step.ts";
 import { printable } from "../text.ts";
 import { formatValue } from "../units.ts";
 import type { View } from "../view.ts";
@@ -100,7 +101,17 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
     settings.zoneQuorum && !allowsZoneQuorum(after)
       ? ["the zone quorum applies only once the ring has three zones and three copies"]
       : [];
-  if (options.dryRun) return { ...view, notes: [...needs, ...problems, ...caveats, "nothing was changed"] };
+  const switched =
+    settings.zoneQuorum === undefined ? [] : [switchNote(settings.zoneQuorum, zoneQuorum?.isOn)];
+  const refusal = zoneQuorum && zoneProblem(before, after, settings, zoneQuorum, members);
+  if (options.dryRun) {
+    const refusals = refusal === undefined ? [] : [`would be refused: ${refusal}`];
+    return {
+      ...view,
+      notes: [...switched, ...needs, ...problems, ...caveats, ...refusals, "nothing was changed"],
+    };
+  }
+  if (refusal !== undefined) throw new MonctlError("MONCTL_CONFLICT", refusal);
   if (problems.length > 0 && !options.ignoreSpace)
     throw new MonctlError(
       "MONCTL_CONFLICT",
@@ -109,7 +120,9 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
         hint: "start all brokers, and free space or shorten the retention; --ignore-space skips this check",
       },
     );
-  const warning = `${formatValue(preview.moved, "ratio")} of the keys get another holder`;
+  const isOnlySwitch = switched.length > 0 && preview.moved === 0;
+  const moves = isOnlySwitch ? [] : [`${formatValue(preview.moved, "ratio")} of the keys get another holder`];
+  const warning = [...switched, ...moves].join("; ");
   if (!options.yes && !(await confirmed(context, warning, "change the ring?")))
     throw new MonctlError("MONCTL_CONFLICT", "the ring was not changed");
   const { isPending } = await admin.setRing(
@@ -121,10 +134,36 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
     },
     call,
   );
-  const outcome = isPending
-    ? "data is being handed over: monctl ring shows the progress"
-    : "the change is in force";
-  return { ...view, notes: [outcome, ...caveats] };
+  const progress = isOnlySwitch ? "the change has begun" : "data is being handed over";
+  const outcome = isPending ? `${progress}: monctl ring shows the progress` : "the change is in force";
+  return { ...view, ...(isOnlySwitch && { table: () => "" }), notes: [outcome, ...caveats] };
+}
+
+function switchNote(isWanted: boolean, isOn: boolean | undefined): string {
+  if (isWanted === isOn) return `the zone quorum is already ${isOn ? "on" : "off"}`;
+  return isWanted
+    ? "zone quorum from off to on: an acknowledgement needs copies in two zones"
+    : "zone quorum from on to off: the loss of a zone can make results partial, and lose acknowledged reports";
+}
+
+/** Predicts whether the cluster refuses the change because it depends on the zone quorum now. */
+function zoneProblem(
+  before: ClusterRing,
+  after: ClusterRing,
+  settings: Settings,
+  { isOn, coveredZones }: ZoneQuorum,
+  members: ListMembersResponse["members"],
+): string | undefined {
+  const applies = (settings.zoneQuorum ?? isOn) && allowsZoneQuorum(after);
+  const silent = before.members.filter(({ id }) =>
+    members.some((member) => member.facts?.nodeId === id && !isAlive(member)),
+  );
+  const problem = coverageProblem(
+    { ...before, coveredZones },
+    applies ? { ...after, zoneQuorum: true } : after,
+    silent,
+  );
+  return problem && printable(problem);
 }
 
 /** The cluster refuses the change too, but only after the check of disk space, which older brokers cannot answer. */

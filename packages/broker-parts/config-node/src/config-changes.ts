@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { applyCommand, ClusterRefusal } from "@mon/cluster";
+import { assertKeepsCoverage } from "@mon/cluster/internal";
 import type { BrokerConfig } from "@mon/config";
 import {
   type ConfigVersion,
@@ -151,8 +152,11 @@ export class ConfigChanges {
     const ofRing = changes.filter(({ key }) => homeOf(key) === "ring");
     try {
       const wanted = Object.fromEntries(ofRing.map(({ key, after }) => [key, after]));
-      if (cluster !== undefined && ofRing.length > 0)
-        applyCommand(cluster.state, ringCommandOf(wanted, now()));
+      if (cluster !== undefined && ofRing.length > 0) {
+        const command = ringCommandOf(wanted, now());
+        applyCommand(cluster.state, command);
+        assertKeepsCoverage(cluster.state, command, (nodeId) => cluster.healthOf?.(nodeId));
+      }
     } catch (error) {
       throw error instanceof ClusterRefusal ? refusal([error.message]) : error;
     }

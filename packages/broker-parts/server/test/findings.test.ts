@@ -293,7 +293,10 @@ describe("findings", () => {
     const hanging = findings(inCluster(facts)).filter(({ kind }) => kind === "ring_change_hangs");
     expect(hanging.flatMap(({ brokerIds }) => brokerIds)).toEqual(expected);
     if (expected.length === 0) return;
-    expect(hanging[0]!.summary).toMatch(/^a change of the ring \(add d\) has waited 4 minutes for broker/);
+    expect(hanging[0]!.summary).toMatch(
+      /^a change of the ring \(add d\) began 4 minutes ago, and now waits for broker/,
+    );
+    expect(JSON.stringify(hanging)).toContain("the change cannot finish");
     expect(hanging[0]!.remedy).toContain("monctl ring abort");
   });
 

@@ -10,6 +10,7 @@ import {
   type MemberState as State,
   softwareVersion,
 } from "@mon/cluster";
+import { assertKeepsCoverage } from "@mon/cluster/internal";
 import { type AdminService, MemberState, PeerHealth } from "@mon/proto";
 import { answered } from "@mon/shared-state/internal";
 import type { ClusterNode } from "../cluster-node.ts";
@@ -150,7 +151,10 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
         zoneQuorum,
         atMs: Date.now(),
       } as const;
-      const { change } = await answered(() => member().propose(command));
+      const { change } = await answered(async () => {
+        assertKeepsCoverage(await member().read(), command, (nodeId) => member().healthOf(nodeId));
+        return member().propose(command);
+      });
       return { isPending: change !== undefined };
     },
 

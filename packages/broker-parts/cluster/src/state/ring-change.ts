@@ -1,4 +1,5 @@
 import type { RingParameters } from "@mon/hashring";
+import type { PeerHealth } from "../failure-detector.ts";
 import {
   type ClusterState,
   type PastRing,
@@ -7,11 +8,11 @@ import {
   type RingWish,
   wishesMax,
 } from "./cluster-state.ts";
-import type { CommandOf } from "./command.ts";
+import type { ClusterCommand, CommandOf } from "./command.ts";
 import { agreedCommandVersion, evictionsRecordedSince } from "./command-version.ts";
 import type { Member } from "./member.ts";
 import { ClusterRefusal } from "./refusal.ts";
-import { allowsZoneQuorum, beginCoverage, endCoverage } from "./zone-coverage.ts";
+import { allowsZoneQuorum, beginCoverage, coverageProblem, endCoverage } from "./zone-coverage.ts";
 
 /** Under command version 1, in local scope, a ring with fewer members than this keeps only one copy. */
 const replicatedFrom = 3;
@@ -29,6 +30,28 @@ export function wish(state: ClusterState, wanted: RingWish, atMs: number): Clust
     );
   }
   return { ...state, wishes: [...state.wishes, wanted] };
+}
+
+/**
+ * Checks the settings of a ring before they are proposed. Applying the command cannot do it, because the state marks at most a third of
+ * the members as down.
+ *
+ * @throws {ClusterRefusal} if they would end the coverage of a zone that has silent members
+ */
+export function assertKeepsCoverage(
+  state: ClusterState,
+  command: ClusterCommand,
+  healthOf: (nodeId: string) => PeerHealth | undefined,
+): void {
+  if (command.kind !== "setRing") return;
+  const wanted: RingWish = { ...command, kind: "set" };
+  const ring = state.change?.ring ?? state.ring;
+  const next = ringAfter({ ...state, ring }, wanted, parametersAfter(state, wanted));
+  const silent = [...state.ring.members, ...ring.members].filter(
+    ({ id }) => (healthOf(id) ?? "alive") !== "alive",
+  );
+  const problem = coverageProblem(ring, next, silent);
+  if (problem !== undefined) throw new ClusterRefusal("CLUSTER_WRONG_STATE", problem);
 }
 
 function begin(state: ClusterState, wanted: RingWish, atMs: number): ClusterState {

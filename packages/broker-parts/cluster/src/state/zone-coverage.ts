@@ -20,6 +20,27 @@ export function beginCoverage(current: RingState, pending: RingState): RingState
 }
 
 /**
+ * Explains why a change must wait if it would end the coverage of a zone that has silent members. An abort cannot restore the coverage,
+ * because writes under the pending ring may have broken it, and repair cannot confirm it without those members.
+ *
+ * @param silent - the members that hold data and do not respond
+ */
+export function coverageProblem(
+  current: RingState,
+  pending: RingState,
+  silent: RingState["members"],
+): string | undefined {
+  const kept = beginCoverage(current, pending).coveredZones ?? [];
+  const exposed = silent.filter(({ zone }) => current.coveredZones?.includes(zone) && !kept.includes(zone));
+  if (exposed.length === 0) return undefined;
+  const ids = [...new Set(exposed.map(({ id }) => id))].join(", ");
+  return (
+    `this change ends the tolerance for the loss of a zone, and there is no response from ${ids}: ` +
+    `results could stay partial even after an abort; start or remove ${ids} first`
+  );
+}
+
+/**
  * Returns the ring that is in force after a hand-over has been completed or aborted.
  *
  * @param replaced - the other ring of the hand-over

@@ -10,7 +10,7 @@ import {
   encodeState,
   shardByHostSince,
 } from "../../src/index.ts";
-import { zoneQuorumSince } from "../../src/internal.ts";
+import { assertKeepsCoverage, zoneQuorumSince } from "../../src/internal.ts";
 import { decodeCommand } from "../../src/state/command.ts";
 
 type Untimed<Command> = Command extends ClusterCommand ? Omit<Command, "atMs"> : never;
@@ -135,6 +135,24 @@ describe("the covered zones (P5)", () => {
     expect(cluster.covered).toBe("");
     cluster.do({ kind: "abort", epoch: cluster.state.change!.ring.epoch, reason: "" });
     expect([cluster.covered, cluster.confirm().covered]).toEqual(["", "xyz"]);
+  });
+
+  it.each([
+    [{ zoneQuorum: false }, true],
+    [{ copies: 2 }, true],
+    [{ members: [{ nodeId: "y2", zone: "z" }] }, true],
+    [{ copies: 4 }, false],
+    [{ members: [{ nodeId: "y2", weight: 2 }] }, false],
+  ])("are not given up for %j while a zone is silent: %s", (settings, isRefused) => {
+    const cluster = confirmed();
+    const command = { kind: "setRing", members: [], atMs: 1, ...settings } as const;
+    const check = (silentZone: string) => () =>
+      assertKeepsCoverage(cluster.state, command, (id) => (id[0] === silentZone ? "suspect" : "alive"));
+    expect(check("none")).not.toThrow();
+    if (!isRefused) return expect(check("x")).not.toThrow();
+    expect(check("x")).toThrow("start or remove x1, x2 first");
+    cluster.do({ kind: "markDown", nodeId: "x1" }).do({ kind: "expel", nodeId: "x1" });
+    expect(check("x")).toThrow("start or remove x1, x2 first");
   });
 
   it("shrink to the zone of a member that has left, or whose addition was aborted", () => {

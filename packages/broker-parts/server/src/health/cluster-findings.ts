@@ -134,8 +134,8 @@ const hangingChange: Check = ({ change, members }) => {
   if (ids.length === 0) return undefined;
   const action = missing.length > 0 ? `start ${ids.join(" and ")}` : `restart ${ids.join(" and ")}`;
   return about("ring_change_hangs", "warning", ids, {
-    summary: `a change of the ring (${wish}) has waited ${lengthOfTime(ageMs)} for ${brokersText(ids)}`,
-    meaning: "data does not move, and other changes wait",
+    summary: `a change of the ring (${wish}) began ${lengthOfTime(ageMs)} ago, and now waits for ${brokersText(ids)}`,
+    meaning: "the change cannot finish, and other changes wait",
     remedy: `${action}, or cancel the change with \`monctl ring abort\``,
   });
 };

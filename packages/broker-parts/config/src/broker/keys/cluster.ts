@@ -58,19 +58,19 @@ export const clusterKeys: Keys<BrokerConfig["cluster"]> = {
     flag: "--zone <name>",
     restart: true,
     description:
-      "Failure domain of this broker. Copies and voters are spread across zones. For copies it is read only when the broker joins; change it later with `monctl config set`.",
+      "Failure domain of this broker. Copies and voters are spread across zones. For copies it is read only when the broker joins; change it later with `monctl ring set`.",
   }),
   weightPercent: key(integer({ min: 1, max: 10_000 }), {
     default: 100,
     restart: true,
     description:
-      "This broker's share of the data, relative to the default of 100. It is read when the broker joins; change it later with `monctl config set`.",
+      "This broker's share of the data, relative to the default of 100. It is read when the broker joins; change it later with `monctl ring set`.",
   }),
   copies: key(integer({ min: 1, max: 5 }), {
     default: 2,
     restart: true,
     description:
-      "Number of brokers that store each report. A majority of them must have it on disk before it is acknowledged. Not used with Redis. It is read when the cluster is formed; change it later with `monctl config set`.",
+      "Number of brokers that store each report. A majority of them must have it on disk before it is acknowledged. Not used with Redis. It is read when the cluster is formed; change it later with `monctl ring set`.",
   }),
   shardBucketMs: key(duration({ min: 1, max: 366 * day }), {
     default: hour,
