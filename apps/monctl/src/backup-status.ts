@@ -14,12 +14,12 @@ export function backupRows(
   const describe = ({ everyMs, directory, lastCompleteMs, failure }: BrokerBackups): string =>
     [
       `every ${formatDuration(Number(everyMs))} to ${directory || "its data directory"}`,
-      lastCompleteMs === 0n ? "none of its own yet" : `last complete ${ageOf(lastCompleteMs)}`,
+      lastCompleteMs === 0n ? "none of its own found yet" : `last complete ${ageOf(lastCompleteMs)}`,
       ...(failure === "" ? [] : [`failed: ${failure}`]),
     ].join(", ");
   const unknown = brokers.some(({ lastCompleteMs }) => lastCompleteMs > 0n)
     ? "unknown: not every broker reports a complete backup of the current ring"
-    : "there is no complete backup";
+    : "unknown: no broker has reported a complete backup";
   const timeOf = (ms: bigint): string => `${formatInstant(Number(ms))} (${ageOf(ms)})`;
   const verified = verifiedUntilMs === 0n ? "unknown" : timeOf(verifiedUntilMs);
   return [

@@ -61,7 +61,7 @@ export function backupView(file: string, summary: BackupSummary): View {
       ...damage.map(printable),
       ...(unreadable > 0
         ? [
-            "the other parts can be restored; the next scheduled backup writes the samples of a missing or deleted part again",
+            "the other parts can be restored; the next scheduled backup writes the samples of a missing or deleted part again, and one of the next store.backup.keep backups those of a damaged part",
           ]
         : []),
       ...(omissions ? [printable(omissions)] : []),
@@ -112,7 +112,7 @@ export function restoreView(file: string, dryRun: boolean, answer: RestoreRespon
       ...(partitionsDamaged > 0n
         ? [`${partitionsDamaged} partitions could not be read in full when the backup was made`]
         : []),
-      ...lossesOpen.map(stillLost),
+      ...stillLost(lossesOpen),
     ],
   });
 }

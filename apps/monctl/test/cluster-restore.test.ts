@@ -1,11 +1,12 @@
+import { rm } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import { openBackupStorage } from "@mon/backup-storage";
+import { openBackupStorage, scheduledName } from "@mon/backup-storage";
 import type { BackupRemovals } from "@mon/backup-storage/internal";
 import { allTime, fragmentFromSamples, MemoryStore } from "@mon/store";
 import { type BackupVersion, createBackup } from "@mon/store/backup";
 import { beforeEach, describe, expect, it } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { backupService } from "./support/backup.ts";
+import { backupService, storeWithHours } from "./support/backup.ts";
 import { dataStartMs, startBroker } from "./support/broker.ts";
 import { runToEnd } from "./support/run.ts";
 
@@ -108,4 +109,37 @@ describe.each([1, 2] as const)("with backups of version %i", (version: BackupVer
 it("reads the record in the backups of release 0.5.0", async () => {
   const { code, samples } = await restore([], 0, fileURLToPath(new URL("fixtures/archive", import.meta.url)));
   expect([code, samples.map((sample) => sample.split(" ")[0])]).toEqual([0, ["expired", "recent"]]);
+});
+
+it("names the schedule and the remedy if a backup is deleted during the restore", async () => {
+  await using store = await storeWithHours(1);
+  const storage = openBackupStorage(directory);
+  const names = ["b1", "b2"].map((brokerId) => scheduledName(brokerId, at(1)));
+  for (const name of names)
+    await storage.write(
+      name,
+      createBackup(store, { createdAtMs: at(1), monVersion: "0.5.0", storeId: name }),
+    );
+  const service = backupService(store);
+  await using broker = await startBroker({
+    admin: {
+      async restore(requests, context) {
+        const response = await service.restore(requests, context);
+        for (const name of names) await rm(storage.pathOf(name), { force: true });
+        return response;
+      },
+    },
+  });
+  const { code, stdout } = await runToEnd([
+    "cluster",
+    "restore",
+    directory,
+    "--no-state",
+    "--broker",
+    broker.url,
+  ]);
+  expect(code).toBe(1);
+  expect(stdout).toMatch(
+    /failed: the backup was deleted during the restore.*store\.backup\.keep.*run the command again/,
+  );
 });

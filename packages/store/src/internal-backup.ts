@@ -9,3 +9,4 @@ export { type Excerpt, excerptRecords } from "./backup/excerpt.ts";
 export { createIncrementalBackup, isPartIntact, readPartList } from "./backup/incremental.ts";
 export type { ListedPart } from "./backup/part-list.ts";
 export { readRecords } from "./backup/read-records.ts";
+export { coveringReasons } from "./loss/loss-reasons.ts";

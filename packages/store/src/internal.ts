@@ -69,6 +69,7 @@ export {
   overlaps,
 } from "./loss/loss.ts";
 export { LossLedger } from "./loss/loss-ledger.ts";
+export { distinctReasons } from "./loss/loss-reasons.ts";
 export { type LossRecord, remainingLoss } from "./loss/loss-record.ts";
 export { compileShortMatchers, excerptOf, textOf } from "./matcher/matcher.ts";
 export { CellReducer, isReducible, type Periods, type PeriodValues } from "./read/cell-reducer.ts";

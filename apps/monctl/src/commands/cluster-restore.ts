@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { type BackupStorage, parseScheduledName } from "@mon/backup-storage";
 import type { LossRecord, RestoreResponse } from "@mon/proto";
 import type { Command } from "commander";
 import { s3Help, storageAt } from "../backup-location.ts";
@@ -133,7 +134,11 @@ async function restoreAll(
         `${directory} has backups of ${states.length} clusters or standalone stores, and all are restored`,
       ),
     );
-  const code = await runParts(context, { directory, missingBrokers, superseded }, parts);
+  const code = await runParts(
+    context,
+    { directory, missingBrokers, superseded },
+    parts.map((part) => explainingRotation(storage, part)),
+  );
   if (superseded.length > 0)
     context.output.note(
       printable(
@@ -149,7 +154,7 @@ async function restoreAll(
   for (const { name, header } of states)
     if (header.documents?.omissions) context.output.note(printable(`${name}: ${header.documents.omissions}`));
   // A dry run considers each file alone, so it cannot tell which losses would remain after all of them.
-  if (!dryRun) for (const loss of lossesOpen) context.output.note(stillLost(loss));
+  if (!dryRun) for (const line of stillLost(lossesOpen)) context.output.note(line);
   if (!tokens && tokenParts.length > 0) context.output.note("the backup also has tokens: --tokens adds them");
   if (code !== 0) context.output.note("it is safe to run the command again: it adds only what is missing");
   return code;
@@ -181,6 +186,25 @@ function expiredPart(
           "do not record whether they expired or were deleted: --all restores them",
       );
     },
+  };
+}
+
+/** Makes the part of a scheduled backup name the cause if it fails because the backup was deleted after the directory was listed. */
+function explainingRotation(storage: BackupStorage, part: Part): Part {
+  if (parseScheduledName(part.what) === undefined) return part;
+  return {
+    ...part,
+    run: () =>
+      part.run().catch(async (cause: unknown) => {
+        const files = await storage.list().catch(() => undefined);
+        if (files === undefined || files.some(({ name }) => name === part.what)) throw cause;
+        throw new MonctlError(
+          "MONCTL_NOT_FOUND",
+          "the backup was deleted during the restore, probably by a broker's schedule, which keeps only store.backup.keep backups: " +
+            "run the command again to use the newer ones, or raise that setting first",
+          { cause },
+        );
+      }),
   };
 }
 

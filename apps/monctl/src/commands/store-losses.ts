@@ -4,7 +4,7 @@ import { confirmed } from "../confirm.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples } from "../help.ts";
-import { lossDocument, lossLine, lossRemedy } from "../loss-view.ts";
+import { groupLine, groupLosses, lossDocument, lossLine, lossRemedy } from "../loss-view.ts";
 import { printable } from "../text.ts";
 import type { View } from "../view.ts";
 
@@ -56,10 +56,10 @@ function list(context: Context): Promise<number> {
   return showOnce(context, async () => {
     const { admin, call } = await context.broker();
     const { losses } = await admin.getLosses({}, call);
-    const lines = losses.flatMap((loss) => [
-      lossLine(loss),
-      `  hosts: ${printable(loss.hostIds.join(", ")) || "any"}`,
-      `  to end it: ${lossRemedy(loss)}`,
+    const lines = groupLosses(losses).flatMap((group) => [
+      groupLine(group),
+      `  hosts: ${printable(group[0].hostIds.join(", ")) || "any"}`,
+      `  to end it: ${lossRemedy(group)}`,
     ]);
     return { ...listView(losses, lines), document: { losses: losses.map(lossDocument) }, notes: [] };
   });

@@ -1,6 +1,6 @@
 import type { QuerySource, QueryView } from "@mon/query";
 import { allTime, type TimeRange } from "@mon/store";
-import type { LossLedger } from "@mon/store/internal";
+import { distinctReasons, type LossLedger } from "@mon/store/internal";
 
 /** Makes every read of a source name the recorded losses in its hosts and time range (P5). */
 export function reportingLosses(
@@ -37,7 +37,7 @@ function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "rea
   };
   return {
     get missing() {
-      return new Set([...lost, ...view.missing]);
+      return distinctReasons([...lost, ...view.missing]);
     },
     get changes() {
       return view.changes;

@@ -15,6 +15,7 @@ import {
   type BackupSummary,
   type CreateBackupOptions,
 } from "@mon/store/backup";
+import { distinctReasons } from "@mon/store/internal";
 import { createIncrementalBackup, decodeRecords, summaryOf } from "@mon/store/internal-backup";
 import {
   originOfPart,
@@ -175,7 +176,7 @@ export class BackupDirectory {
           omissions,
         };
         if (omissions.length === 0) return;
-        const lines = [...omissions, ...files.flatMap(({ damage }) => damage)].map((line) =>
+        const lines = [...omissions, ...distinctReasons(files.flatMap(({ damage }) => damage))].map((line) =>
           Buffer.from(`${line}\n`),
         );
         await this.#storage.write(name + markerSuffix, lines);

@@ -133,7 +133,9 @@ export class BackupNode {
 
   get #ownSchedule(): BackupSchedule {
     const isStandby = this.#deps.isStoreShared && this.#schedule.incremental && this.#responsiblePeriods < 2;
-    return isStandby ? { ...this.#schedule, everyMs: 0 } : this.#schedule;
+    return isStandby
+      ? { ...this.#schedule, everyMs: 0, isStandby: this.#schedule.everyMs > 0 }
+      : this.#schedule;
   }
 
   get #own(): ScheduleState {

@@ -13,6 +13,8 @@ export interface BackupSchedule {
   readonly keep: number;
   /** Whether a backup shares its unchanged samples with earlier ones. */
   readonly incremental?: boolean;
+  /** Whether `everyMs` is 0 only because another broker may make the backups. The earlier ones of this broker still count. */
+  readonly isStandby?: boolean;
 }
 
 /** What scheduled backups work with. */
@@ -108,7 +110,8 @@ export class ScheduledBackups {
 
   /** Follows another schedule. A backup that is under way is completed. */
   configure(schedule: BackupSchedule): void {
-    const isOtherPeriod = schedule.everyMs !== this.#schedule.everyMs;
+    const { everyMs, isStandby } = this.#schedule;
+    const isOtherPeriod = schedule.everyMs !== everyMs || schedule.isStandby !== isStandby;
     this.#schedule = schedule;
     if (isOtherPeriod && this.#isStarted) this.start();
   }
@@ -162,10 +165,10 @@ export class ScheduledBackups {
 
   async #find(): Promise<void> {
     const { clock, logger } = this.#deps;
-    const { everyMs } = this.#schedule;
+    const { everyMs, isStandby } = this.#schedule;
     this.#timer?.cancel();
     this.#timer = undefined;
-    if (everyMs === 0) return;
+    if (everyMs === 0 && !isStandby) return;
     try {
       // Backups dated in the future are ignored, because they would delay the next one until then.
       const past = (await this.#directory.list()).filter(({ createdAtMs }) => createdAtMs <= clock.now());
@@ -173,11 +176,12 @@ export class ScheduledBackups {
       this.#last = last && (await this.#directory.describe(last));
       this.#triedRingId ??= this.#last?.membership?.ringId;
       const newest = past.at(-1);
-      if (newest?.isComplete === false)
+      if (newest?.isComplete === false && !isStandby)
         this.#failure ??= { isIncomplete: true, reason: `${newest.name} lacks some data` };
     } catch (error) {
       logger.warn({ err: error }, "could not look for backups that were made before");
     }
+    if (isStandby) return;
     const lastMs = this.#failure === undefined ? this.#last?.createdAtMs : undefined;
     this.#plan(lastMs === undefined ? 0 : lastMs + everyMs - clock.now());
   }

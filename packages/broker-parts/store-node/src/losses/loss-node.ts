@@ -8,6 +8,7 @@ import { type Logger, Recurring } from "@mon/runtime";
 import type { ChangeLog, MetricStore, Partition, StoreStats } from "@mon/store";
 import type { BackupSource } from "@mon/store/backup";
 import {
+  distinctReasons,
   exportChunks,
   extentOf,
   fingerprintsOf,
@@ -185,7 +186,7 @@ export class LossNode {
   /** Returns the statistics of the store, with the recorded losses among its damage. */
   async stats(): Promise<StoreStats> {
     const stats = await this.#store.stats();
-    const all = [...new Set([...this.ledger.ofStore().map(({ reason }) => reason), ...stats.damage])];
+    const all = [...distinctReasons([...this.ledger.ofStore().map(({ reason }) => reason), ...stats.damage])];
     // The reason of lost data quotes that of the lost copy.
     const quoting = this.ledger.ofData.map(({ reason }) => reason);
     return {
