@@ -72,6 +72,12 @@ it.runIf(isFull)(
     expect(findings.filter(({ summary }) => summary.includes("results are partial"))).toMatchObject([
       { kind: "alert_evaluation" },
     ]);
+    expect(findings).toEqual(
+      expect.arrayContaining([
+        expect.objectContaining({ kind: "copies_missing", summary: "some data may have no reachable copy" }),
+        expect.objectContaining({ kind: "broker_down", remedy: expect.stringContaining("lose any data") }),
+      ]),
+    );
     await cluster.restart("b");
     await inbox.ends("MonResultsPartial");
   },

@@ -42,6 +42,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
         (storage.replication ? storage.replication.problem === undefined : health.readiness.isReady),
       downtimeMs: () => health.availability.own.downtimeBeforeStartMs,
     },
+    lacksHolders: () => (storage.replication?.missedHolders.length ?? 0) > 0,
     keepsNames,
     isRestoring: () => storage.storeNode.backups.isRestoring(),
     series: () => openSeries(source),

@@ -46,7 +46,8 @@ const zh: Readonly<Record<string, string | ((alert: Alert) => string)>> = {
   MonClusterSplit: "最近 15 分钟内部分 Broker 之间无法连通",
   MonResultsPartial: "查询结果不完整，{$count} 条规则无法恢复告警或记录序列",
   MonTargetsUnscraped: "抓取组 {scrape_group} 有 {$count} 个目标没有 agent 抓取",
-  MonCopiesMissing: "部分数据只有 {$count} 个可用副本，少于配置的数量",
+  MonCopiesMissing: ({ value }) =>
+    value < 1 ? "部分数据可能没有可用副本" : "部分数据只有 {$count} 个可用副本，少于配置的数量",
   HostDown: "{instance} 已宕机",
   ManyHostsDown: "{$count} 台主机已宕机",
   TargetDown: "无法抓取任务 {job} 的目标 {instance}",

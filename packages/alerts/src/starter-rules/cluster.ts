@@ -66,7 +66,7 @@ export const clusterRules: readonly StarterRule[] = [
     expr: "max without (instance) (mon_copies_min < mon_copies_wanted)",
     for: "5m",
     severity: "warning",
-    summary: `some data has ${counted("reachable copy", "reachable copies")}, which is fewer than configured`,
+    summary: `some data {{ if lt $value 1.0 }}may have no reachable copy{{ else }}has ${counted("reachable copy", "reachable copies")}, which is fewer than configured{{ end }}`,
   },
   {
     alert: "MonResultsPartial",

@@ -51,7 +51,7 @@ export const clusterScenarios: readonly Scenario[] = [
     series: { mon_copies_min: steady(2, 1), mon_copies_wanted: steady(2, 2) },
     firesMs: 5 * minute,
     summaries: [
-      [0, "some data has 0 reachable copies, which is fewer than configured"],
+      [0, "some data may have no reachable copy"],
       [1, "some data has 1 reachable copy, which is fewer than configured"],
     ],
   },

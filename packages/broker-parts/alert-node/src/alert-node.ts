@@ -57,6 +57,8 @@ export interface AlertNodeDeps
   readonly isRestart?: boolean;
   /** Rules are held while no samples can be stored, and for a time afterwards. Default: they are never held. */
   readonly writes?: WriteAvailability;
+  /** Whether so many members are absent that query results are partial. Held rules cannot find that out. Default: never. */
+  readonly lacksHolders?: () => boolean;
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   /** The health of all hosts that the cluster watches. */
   readonly hostStates: HostStates;

@@ -45,7 +45,7 @@ export interface RuleGroupsDeps {
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   readonly coordinator: Pick<
     EvaluationCoordinator,
-    "addGroups" | "hasDeparted" | "holdReason" | "recentPause" | "isOwn" | "revision"
+    "addGroups" | "hasDeparted" | "holdReason" | "recentPause" | "isOwn" | "mayBePartial" | "revision"
   >;
   /** Returns the alerts with a name that any broker has recently reported. */
   readonly reportedAlerts: (name: string) => readonly Alert[];
@@ -271,6 +271,9 @@ export class RuleGroups {
         waitReason: (rule, readMs) => this.#waitReason(rule, readMs),
         pausedAtMs: () => coordinator.recentPause?.beganAtMs,
         targetLabels: this.#deps.targetLabels,
+      }),
+      ...(scope === "cluster" && {
+        lacksSamples: ({ name }) => name === "MonResultsPartial" && coordinator.mayBePartial,
       }),
       ...(scope !== "broker" && {
         reportedAlerts,

@@ -1,5 +1,7 @@
 import { MemoryRuleStore, type WebhookMessage } from "@mon/alerts";
+import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
+import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
 
 const text = "groups: [{name: g, rules: [{alert: A, expr: vector(1)}]}]";
@@ -52,6 +54,63 @@ it("one finding and one alert say that rules get partial results (P17)", async (
   missing = [];
   await test.until(() => expect(told()).toEqual(["firing MonResultsPartial", "resolved MonResultsPartial"]));
   expect(test.node.evaluationProblems).toEqual([]);
+});
+
+/** Starts a broker that waits for its senders' backlog for 34 s. */
+async function restarted(state: { lacksHolders: boolean }, store = new MemoryRuleStore()): Promise<TestNode> {
+  const test = await TestNode.start(
+    {
+      writes: { canStore: () => true, downtimeMs: () => 600_000 },
+      lacksHolders: () => state.lacksHolders,
+      series: async () => ({ source: store, missing: () => (state.lacksHolders ? ["b: it is down"] : []) }),
+    },
+    store,
+  );
+  test.node.addMetrics(test.metrics);
+  test.set({ starterRules: true, webhook: { url: test.url("hook") } });
+  await test.client.applyRules({ name: "shop", text: "groups: [{name: g, rules: [{record: r, expr: up}]}]" });
+  // The hold must not pass while the rules are being loaded.
+  await test.until(async () => expect((await test.groups()).map(({ name }) => name)).toContain("g"), 0);
+  return test;
+}
+
+it.each([true, false])("a backlog hold is reported only if holders are absent: %s", async (lacksHolders) => {
+  await using test = await restarted({ lacksHolders });
+  const seen = new Set<string>();
+  await test.until(() => {
+    for (const problem of test.node.evaluationProblems) seen.add(problem.replace(/, so .*/, ""));
+    expect(test.logged).toContain("rules are evaluated again");
+  });
+  const problems = [expect.stringContaining("the broker waits for the samples"), "query results are partial"];
+  expect([...seen]).toEqual(lacksHolders ? problems : []);
+});
+
+it("MonResultsPartial outlasts a restart and its hold, and resolves when results are complete", async () => {
+  const store = new MemoryRuleStore();
+  const labels = { __name__: "ALERTS", alertname: "MonResultsPartial", severity: "critical" };
+  const add = (more: object, value: number) =>
+    store.add(Labels.from(Object.entries({ ...labels, ...more })), startMs - 1_000, value);
+  add({ alertstate: "firing" }, 1);
+  add({ __name__: "ALERTS_FOR_STATE" }, startMs / 1_000 - 100);
+  const state = { lacksHolders: true };
+  await using test = await restarted(state, store);
+  const states = new Set<string>();
+  await test.until(async () => {
+    for (const { name } of await test.node.firing()) states.add(name);
+    expect(test.logged).toContain("rules are evaluated again");
+  });
+  await test.pass(0);
+  const told = () =>
+    test
+      .bodies<WebhookMessage>("hook")
+      .map(({ status, commonLabels }) => `${status} ${commonLabels.alertname}`);
+  expect(states).toContain("MonResultsPartial");
+  expect(told()).not.toContain("resolved MonResultsPartial");
+  expect(test.bodies<WebhookMessage>("hook")[0]?.alerts[0]?.startsAt).toBe(
+    new Date(startMs - 100_000).toISOString(),
+  );
+  state.lacksHolders = false;
+  await test.until(() => expect(told()).toContain("resolved MonResultsPartial"));
 });
 
 it("a broker that cannot store samples says that it holds its rules, and still reports hosts (P17)", async () => {

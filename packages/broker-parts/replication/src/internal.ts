@@ -4,6 +4,7 @@ export { ForeignPartitions } from "./foreign-partitions.ts";
 export type { HourChecksum } from "./hour-checksums.ts";
 export { type ClusterLosses, LossAudit, lossOfMembers } from "./loss-audit.ts";
 export { lostCopyIn } from "./lost-data.ts";
+export { missedHolders } from "./missed-holders.ts";
 export { cursorAt } from "./partition-cursor.ts";
 export type { HourChecksumsRequest } from "./peer.ts";
 export { skippedHolders } from "./read/skipped-holders.ts";

@@ -138,6 +138,18 @@ describe("findings", () => {
       ["warning: all data has 2 of 3 copies: the cluster tolerates fewer failures"],
     ],
     [
+      "dead brokers that may have acknowledged writes alone",
+      inCluster({
+        members: [member("a"), member("b", dead), member("c", dead)],
+        copies: { wanted: 3, least: 1, missingShare: 1 },
+        missedHolders: ["b", "c"],
+      }),
+      [
+        "warning: brokers b and c are down",
+        "warning: some data may have no reachable copy: query results are partial, because it may be only on brokers b and c",
+      ],
+    ],
+    [
       "a dead broker that alone had something",
       inCluster({
         members: [member("a"), member("b", dead)],

@@ -24,6 +24,8 @@ export interface EvaluationCoordinatorDeps {
   readonly cluster: AlertCluster | undefined;
   /** Without it, rules are never held. */
   readonly writes?: WriteAvailability;
+  /** Whether so many members are absent that query results are partial. */
+  readonly lacksHolders?: () => boolean;
   readonly everyMs: () => number;
   /** Called repeatedly while this broker is starting, if the stored series are known to be current. */
   readonly mayStart: () => void;
@@ -45,7 +47,7 @@ const holdReasons: Readonly<Record<HoldCause, string>> = {
 
 /** Decides which groups this broker takes and whether it may evaluate them, from its own state and that of the others (ADR 42). */
 export class EvaluationCoordinator {
-  readonly health: RuleHealth = new RuleHealth();
+  readonly health: RuleHealth = new RuleHealth(() => this.#lacksHolders);
   readonly #deps: EvaluationCoordinatorDeps;
   readonly #peers: PeerEvaluators;
   readonly #owners = new GroupOwners();
@@ -70,13 +72,19 @@ export class EvaluationCoordinator {
     return { state: this.#state, groups: this.#groups.hashes, problems, partialRules };
   }
 
-  /** Describes this broker's hold during an outage, and the rules of all reachable brokers that get partial results, fail or are late. */
+  /** Describes this broker's hold during an outage or partial results, and the rules of all reachable brokers that get partial results, fail or are late. */
   get problems(): string[] {
-    const hold = this.health.heldGroups > 0 ? [holdReasons.outage] : [];
     const rules = this.#partialRules;
+    const backlog = rules > 0 && this.#hold?.cause === "backlog" ? [holdReasons.backlog] : [];
+    const hold = this.health.heldGroups > 0 ? [holdReasons.outage] : backlog;
     const partial = `query results are partial, so ${rules} ${rules === 1 ? "rule" : "rules"} cannot resolve alerts or record series`;
     const others = new Set([this.health, ...this.#peers.reachable].flatMap(({ problems }) => problems));
     return [...hold, ...(rules > 0 ? [partial] : []), ...others];
+  }
+
+  /** Whether results may still be partial although no rule is counted, as during a hold or after a group has moved. */
+  get mayBePartial(): boolean {
+    return this.#hold?.cause !== undefined || this.#lacksHolders || this.health.mayBePartial;
   }
 
   /** Adds the metrics about the health of rules. */
@@ -194,6 +202,10 @@ export class EvaluationCoordinator {
     return (
       this.#owners.ownerOf(name, [candidateOf(nodeId, this.#state), ...others], cluster.state) === nodeId
     );
+  }
+
+  get #lacksHolders(): boolean {
+    return this.#deps.lacksHolders?.() === true;
   }
 
   get #partialRules(): number {

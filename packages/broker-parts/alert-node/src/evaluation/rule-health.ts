@@ -1,4 +1,4 @@
-import type { GroupEvaluator } from "@mon/alerts";
+import type { GroupEvaluator, Rule, RuleStatus } from "@mon/alerts";
 import { addGauges } from "@mon/runtime";
 import type { Registry } from "prom-client";
 
@@ -21,6 +21,8 @@ interface Problem {
 
 /** How long a problem lasts before the status shows it, so that one failed write during a failover is not reported. */
 const lastingMs = 30_000;
+/** Held rules are reported sooner if holders are absent, because a hold may not last much longer than `lastingMs`. */
+const heldLastingMs = 15_000;
 const textsMax = 10;
 const textLengthMax = 400;
 
@@ -31,6 +33,20 @@ export class RuleHealth {
   #partial = new Map<string, { readonly rules: number; readonly sinceMs: number }>();
   #heldGroups = 0;
   #updatedAtMs = 0;
+  /** For each rule that was held while holders were absent, the time of its last evaluation before that. */
+  readonly #heldAfterMs = new WeakMap<Rule, number>();
+  readonly #lacksHolders: () => boolean;
+  #hasHeldGroups = false;
+
+  /** @param lacksHolders - whether so many members are absent that query results are partial */
+  constructor(lacksHolders: () => boolean) {
+    this.#lacksHolders = lacksHolders;
+  }
+
+  /** Whether any group is held or has partial results, for however short a time. */
+  get mayBePartial(): boolean {
+    return this.#hasHeldGroups || this.#partial.size > 0;
+  }
 
   /** Describes the lasting problems. */
   get problems(): string[] {
@@ -74,20 +90,27 @@ export class RuleHealth {
     for (const [key, problem] of before)
       if (held.has(problem.group) && this.#updatedAtMs - problem.sinceMs >= lastingMs)
         this.#problems.set(key, problem);
-    this.#updatePartial(groups, nowMs);
+    this.#updatePartial(groups, !isOutage && this.#lacksHolders(), nowMs);
+    this.#hasHeldGroups = held.size > 0;
     this.#heldGroups = isOutage ? held.size : 0;
     this.#updatedAtMs = nowMs;
   }
 
-  #updatePartial(groups: readonly OwnGroup[], nowMs: number): void {
+  #updatePartial(groups: readonly OwnGroup[], lacksHolders: boolean, nowMs: number): void {
     const before = this.#partial;
     this.#partial = new Map();
     for (const { file, evaluator, isHeld } of groups) {
       const key = JSON.stringify([file, evaluator.group.name]);
-      const rules = evaluator.rules.filter(({ isPartial }) => isPartial).length;
-      const sinceMs = before.get(key)?.sinceMs ?? nowMs;
+      if (isHeld && lacksHolders)
+        for (const { rule, evaluatedAtMs } of evaluator.rules) this.#heldAfterMs.set(rule, evaluatedAtMs);
+      // A held rule has no result. It counts until its next evaluation, if its result would be partial.
+      const wouldBePartial = ({ rule, evaluatedAtMs }: RuleStatus): boolean =>
+        lacksHolders && this.#heldAfterMs.get(rule) === evaluatedAtMs;
+      const rules = evaluator.rules.filter((status) => status.isPartial || wouldBePartial(status)).length;
+      const headStartMs = isHeld && lacksHolders ? lastingMs - heldLastingMs : 0;
+      const sinceMs = before.get(key)?.sinceMs ?? nowMs - headStartMs;
       // An outage usually begins with a partial result, which must not be reported in addition to the hold.
-      if (rules > 0 && (!isHeld || this.#updatedAtMs - sinceMs >= lastingMs))
+      if (rules > 0 && (!isHeld || lacksHolders || this.#updatedAtMs - sinceMs >= lastingMs))
         this.#partial.set(key, { rules, sinceMs });
     }
   }

@@ -26,6 +26,7 @@ import {
   ForeignPartitions,
   JoinedPlans,
   lostCopyIn,
+  missedHolders,
   skippedHolders,
 } from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
@@ -275,6 +276,11 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return (
       hostIds.filter((hostId) => this.laneOf({ hostId, timestampMs }) === nowhere).length / hostIds.length
     );
+  }
+
+  /** The absent members that may have the only copies of acknowledged samples, so that results are partial. */
+  get missedHolders(): readonly string[] {
+    return missedHolders(this.#rings.view, this.#deps.cluster);
   }
 
   /** Starts in the background, because the cluster's state may take a while to arrive. */

@@ -121,7 +121,11 @@ export function addClusterMetrics(
   const copies = (): CopyCount =>
     countCopies(cluster.state.ring, (id) => id === cluster.nodeId || cluster.healthOf(id) === "alive");
   gauge("mon_copies_wanted", "Copies that all data should have.", () => copies().wanted);
-  gauge("mon_copies_min", "Copies of the data that has the fewest.", () => copies().least);
+  gauge(
+    "mon_copies_min",
+    "Copies of the data that has the fewest; 0 if absent members may have the only ones.",
+    () => (replication.missedHolders.length > 0 ? 0 : copies().least),
+  );
   gauge("mon_copies_missing_ratio", "The share of the data that has fewer copies than wanted.", () => {
     return copies().missingShare;
   });

@@ -31,7 +31,7 @@ export interface ObservedMember {
 /** What a broker knows of its cluster. @param replication - undefined where brokers share a store */
 export function clusterFactsOf(
   cluster: ObservedMember,
-  replication: { readonly refusedShare: number } | undefined,
+  replication: { readonly refusedShare: number; readonly missedHolders?: readonly string[] } | undefined,
   nowMs: number,
 ): ClusterFacts {
   const { nodeId, state } = cluster;
@@ -56,6 +56,7 @@ export function clusterFactsOf(
       impairment: cluster.impairmentOf?.(member.nodeId),
     })),
     copies: replication && countCopies(state.ring, isThere),
+    missedHolders: replication?.missedHolders,
     refusedShare: replication?.refusedShare ?? 0,
     change: changeOf(cluster, nowMs),
   };

@@ -41,7 +41,7 @@ function ignored({ key, configured, agreed, command }: IdleSetting): Finding {
   });
 }
 
-const down: Check = ({ members, scope, copies }) => {
+const down: Check = ({ members, scope, copies, missedHolders = [] }) => {
   const dead = members.filter(isDown);
   const ids = dead.map(({ nodeId }) => nodeId);
   if (ids.length === 0) return undefined;
@@ -50,10 +50,12 @@ const down: Check = ({ members, scope, copies }) => {
   const takeover = dead.every(({ isEvicted }) => isEvicted)
     ? `other brokers have taken over ${their} share, but the cluster tolerates fewer failures`
     : `other brokers take over ${their} share`;
+  const isMissed = ids.some((id) => missedHolders.includes(id));
+  const loss = isMissed ? "; both commands lose any data that has no copy on another broker" : "";
   return about("broker_down", isAllHeld ? "warning" : "critical", ids, {
     summary: `${brokersText(ids)} ${are} down`,
-    meaning: isAllHeld ? takeover : "",
-    remedy: `start ${them}; if a disk was lost, run \`monctl cluster replace\`; if a broker will not come back, run \`monctl cluster remove\``,
+    meaning: isAllHeld && !isMissed ? takeover : "",
+    remedy: `start ${them}; if a disk was lost, run \`monctl cluster replace\`; if a broker will not come back, run \`monctl cluster remove\`${loss}`,
   });
 };
 
@@ -104,9 +106,17 @@ const agreement: Check = ({ isLogUsable, leaderId }) => {
 /** What it means that data has no reachable copy, or only one. */
 const copiesMeanings = ["query results are incomplete", "it is lost if another disk fails"];
 
-const fewCopies: Check = ({ copies }) => {
-  if (copies === undefined || copies.missingShare === 0) return undefined;
+const fewCopies: Check = ({ copies, missedHolders = [] }) => {
+  if (copies === undefined) return undefined;
   const { wanted, least, missingShare } = copies;
+  // The count assumes that every owner has its data, but a write may have reached only the absent members.
+  if (least > 0 && missedHolders.length > 0)
+    return about("copies_missing", "warning", missedHolders, {
+      summary: "some data may have no reachable copy",
+      meaning: `query results are partial, because it may be only on ${brokersText(missedHolders)}`,
+      remedy: `start ${brokersText(missedHolders)}; a removal may lose data`,
+    });
+  if (missingShare === 0) return undefined;
   const part = least === wanted - 1 ? shareText(missingShare) : "some";
   return about("copies_missing", least === 0 ? "critical" : "warning", [], {
     summary: `${part} data has ${least} of ${wanted} copies`,

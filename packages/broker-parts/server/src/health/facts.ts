@@ -172,6 +172,8 @@ export interface ClusterFacts {
   readonly idleSettings: readonly IdleSetting[];
   /** How many copies reports have; undefined where brokers share a store. */
   readonly copies: CopyCount | undefined;
+  /** The absent members that may have the only copies of some data, as owners or substitutes. Default: none. */
+  readonly missedHolders?: readonly string[] | undefined;
   /** The share of reports, from 0 to 1, that are refused because too few of their owners respond. */
   readonly refusedShare: number;
   /** A change of the ring for which data is being handed over. */
