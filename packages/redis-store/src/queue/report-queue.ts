@@ -80,7 +80,8 @@ export interface QueueStats {
 
 export interface ReportQueueDeps {
   readonly servers: Servers;
-  readonly keys: KeySpace;
+  /** Without the keys that the released interface lacks. */
+  readonly keys: Omit<KeySpace, "removals">;
   /** A unique name for this consumer, which must never be reused. */
   readonly consumer: string;
 }

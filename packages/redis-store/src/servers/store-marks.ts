@@ -84,6 +84,8 @@ export class StoreMarks {
   readonly #lost = new Set<string>();
   /** The ids of the missing marks, by tag. If such a mark reappears, its data is back as well. */
   readonly #missed = new Map<string, string>();
+  /** The primaries that were marked while a loss was not reported yet. */
+  readonly #marked = new Set<string>();
   /** The tags that the last check could not read. */
   readonly #unread = new Set<string>();
   #store: string | undefined;
@@ -205,7 +207,6 @@ export class StoreMarks {
     await Promise.allSettled([this.#look]);
     let [outcome] = await Promise.allSettled([this.look()]);
     for (let suspects = this.#suspects; suspects.length > 0; suspects = this.#suspects) {
-      const marked = outcome.status === "fulfilled" ? outcome.value.marked : [];
       await delay(confirmDelayMs, undefined, { signal: this.#closed.signal });
       [outcome] = await Promise.allSettled([this.look()]);
       const tags = this.#suspects.filter((tag) => suspects.includes(tag));
@@ -213,6 +214,8 @@ export class StoreMarks {
       const lost = Object.fromEntries(tags.map((tag) => [tag, this.#missed.get(tag)!]));
       for (const tag of tags) this.#missed.delete(tag);
       const emptied = namesOf(this.#deps.servers.primaries(), tags);
+      const marked = [...this.#marked];
+      this.#marked.clear();
       this.#deps.onEmptied({ store: this.#store!, emptied, marked }, lost);
     }
     if (outcome.status === "rejected") throw outcome.reason;
@@ -260,7 +263,10 @@ export class StoreMarks {
     }
     const emptied = namesOf(primaries, [...this.#lost]);
     this.#lost.clear();
-    return { store, emptied, marked: unmarked.map(({ name }) => name) };
+    const marked = unmarked.map(({ name }) => name);
+    if (this.#missed.size === 0) this.#marked.clear();
+    else for (const name of marked) this.#marked.add(name);
+    return { store, emptied, marked };
   }
 
   async #read(tags: readonly string[]): Promise<Map<string, StoreMark>> {
