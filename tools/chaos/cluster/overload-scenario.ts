@@ -1,9 +1,12 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { type BulkResult, BulkWrites } from "./bulk-writes.ts";
 import type { FaultContext, Scenario } from "./fault-context.ts";
 import { throttle } from "./throttle.ts";
 
 /** Each of three brokers runs for a quarter of the time. */
 const quota = { runMs: 25, restMs: 25 } as const;
+/** Rules begin to run a minute after the start, and would lower the capacity after it was measured. */
+const rulesRunAfterMs = 70_000;
 const warmUpMs = 8_000;
 /** This many requests in flight to each broker give the most throughput. */
 const saturatingRequests = 16;
@@ -14,24 +17,20 @@ const refusalP95MsMax = 3_000;
 const recoveryMsMax = 30_000;
 /** The cluster has recovered when it stores every request of this long a period, at half its capacity. */
 const recoveredMs = 5_000;
-/** What a broker logs when it excludes a member, holds an election or moves data. */
+/** What a broker logs when it excludes a member or moves data. */
 const disturbances = [
   '"to":"down"',
   "a member is impaired",
-  "no leader is known",
   "did a step of the hand-over",
   "handed partitions to their owners",
 ];
 
 /** Senders offer throttled brokers twice what they can take. */
 export const overloadScenario: Scenario = {
-  // Rules begin to run a minute after the start, which would lower the capacity after it was measured.
-  set: ["alerts.starterRules=false"],
   async run(context) {
     const brokers = context.members.map((id) => context.brokers.running.get(id)!);
     using writes = new BulkWrites(brokers);
-    // Brokers would otherwise load their alerting during the overload.
-    await Promise.all(brokers.map(({ alerts }) => alerts.listRuleGroups({})));
+    await delay(rulesRunAfterMs);
     await writes.saturate(2 * brokers.length, warmUpMs);
     const endThrottling = throttle(brokers, quota);
     try {
@@ -49,6 +48,10 @@ async function overload(
   const report = (isViolation: boolean, text: string): void => (isViolation ? alarm : log)(text);
   const saturated = await writes.saturate(saturatingRequests * members.length, capacityMs);
   const capacity = (1_000 * withOutcome(saturated, "stored").length) / capacityMs;
+  // A follower that misses a heartbeat only polls the others. An election raises the term.
+  const termOf = (nodeId: string): number =>
+    Number([...brokers.logOf(nodeId).matchAll(/"term":(\d+)/g)].at(-1)?.[1]);
+  const terms = members.map(termOf);
   const logLengths = members.map((nodeId) => brokers.logOf(nodeId).length);
 
   note("overload");
@@ -75,9 +78,11 @@ async function overload(
   if (failed.length > 0) alarm(`${failed.length} requests failed, the first with: ${failed[0]!.reason}`);
   if (recoveryMs === undefined) alarm(`the cluster did not recover within ${recoveryMsMax} ms`);
   else log(`the cluster recovered within ${recoveryMs} ms`);
-  for (const [i, nodeId] of members.entries())
+  for (const [i, nodeId] of members.entries()) {
+    if (termOf(nodeId) !== terms[i]) alarm(`${nodeId} went from term ${terms[i]} to ${termOf(nodeId)}`);
     for (const text of disturbances)
       if (brokers.logOf(nodeId).includes(text, logLengths[i])) alarm(`${nodeId} logged ${text}`);
+  }
 }
 
 /** Returns the time until a period began in which all requests were stored, or undefined if none did in time. */
