@@ -288,3 +288,15 @@ describe("a queue of reports", () => {
     expect(await queue.stats()).toMatchObject({ items: 0, bytes: 0, takings: 0 });
   });
 });
+
+it("runs no script while the queue is unused, and finds what another broker has queued", async () => {
+  const queue = await queueOf();
+  const server = deployment.servers[0]!;
+  await admin(server, "CONFIG", "RESETSTAT");
+  expect([await takeFrom(queue), await reclaimed(queue)]).toEqual([[], 0]);
+  expect(await queue.stats()).toMatchObject({ items: 0, takings: 0, partitionsUnreachable: 0 });
+  expect(textOf(await admin(server, "INFO", "commandstats"))).not.toContain("cmdstat_eval");
+  await (await queueOf()).offer(reports(3));
+  expect(await queue.stats()).toMatchObject({ items: 1 });
+  expect(namesOf(await takeFrom(queue))).toHaveLength(3);
+});

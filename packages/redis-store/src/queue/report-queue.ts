@@ -99,6 +99,8 @@ export class ReportQueue {
   readonly #options: Required<ReportQueueOptions>;
   #nextPartition: number;
   #takings = 0;
+  /** The partitions that probably have items, because this consumer has added or found some since it last found none. */
+  readonly #busy = new Set<number>();
 
   constructor(deps: ReportQueueDeps, options: ReportQueueOptions = {}) {
     this.#deps = deps;
@@ -135,6 +137,7 @@ export class ReportQueue {
     const outcomes = await servers.send(
       items.map(({ places, bytesMax }) => {
         const partition = this.#choosePartition();
+        this.#busy.add(partition);
         const item = encodeItem(places.map((place) => fragments[place]!));
         const commands = this.#begin(scripts.offerScript, this.#keysOf(partition), 4)
           .integer(bytesMax)
@@ -159,6 +162,7 @@ export class ReportQueue {
    * @throws {StoreError} if the server does not respond; any reports that it did hand out are reclaimed when the lease expires
    */
   async take(partition: number): Promise<QueuedReports | undefined> {
+    if (!this.#busy.delete(partition) && (await this.#isEmpty(partition))) return undefined;
     const { leaseMs, takeBytesMax } = this.#options;
     const taking = `${this.#deps.consumer}:${this.#takings++}`;
     const commands = this.#begin(scripts.takeScript, this.#keysOf(partition, taking), 5)
@@ -168,7 +172,23 @@ export class ReportQueue {
       .integer(takeItemsMax)
       .integer(takeBytesMax);
     const items = bytesOf(await this.#ask(partition, commands));
-    return items.length === 0 ? undefined : { partition, taking, ...contentOf(items) };
+    if (items.length === 0) return undefined;
+    this.#busy.add(partition);
+    return { partition, taking, ...contentOf(items) };
+  }
+
+  /** Whether a partition has neither items nor takings. This costs the server a fraction of a script. */
+  async #isEmpty(partition: number): Promise<boolean> {
+    return (await this.#ask(partition, this.#existence(partition))) === 0;
+  }
+
+  #existence(partition: number): CommandWriter {
+    const { keys } = this.#deps;
+    return new CommandWriter()
+      .begin(3)
+      .text("EXISTS")
+      .text(keys.queue(partition))
+      .text(keys.queueLeases(partition));
   }
 
   /**
@@ -207,6 +227,7 @@ export class ReportQueue {
    * @throws {StoreError}
    */
   async reclaim(partition: number): Promise<number> {
+    if (await this.#isEmpty(partition)) return 0;
     const { keys } = this.#deps;
     const leases = keys.queueLeases(partition);
     let items = 0;
@@ -226,14 +247,23 @@ export class ReportQueue {
 
   /** @throws {StoreError} when no partition can be asked */
   async stats(): Promise<QueueStats> {
-    const outcomes = await this.#deps.servers.send(
-      Array.from({ length: queuePartitions }, (_, partition) =>
+    const { servers } = this.#deps;
+    const all = Array.from({ length: queuePartitions }, (_, partition) => partition);
+    const found = await servers.send(
+      all.map((partition) => this.#batch(partition, this.#existence(partition))),
+    );
+    const failed = found.filter((outcome) => replyOf(outcome) instanceof StoreError);
+    const used = all.filter(
+      (partition) => !failed.includes(found[partition]!) && replyOf(found[partition]!) !== 0,
+    );
+    const outcomes = await servers.send(
+      used.map((partition) =>
         this.#batch(partition, this.#begin(scripts.statsScript, this.#keysOf(partition), 0)),
       ),
     );
     const bytesMax = queuePartitions * this.#options.partitionBytesMax;
     const stats = { items: 0, bytes: 0, bytesMax, ageMs: 0, takings: 0, partitionsUnreachable: 0 };
-    for (const outcome of outcomes) {
+    for (const outcome of [...failed, ...outcomes]) {
       const reply = replyOf(outcome);
       if (reply instanceof StoreError) {
         if (++stats.partitionsUnreachable === queuePartitions) throw reply;

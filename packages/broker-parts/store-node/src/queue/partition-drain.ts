@@ -35,9 +35,9 @@ export interface QueueCounters {
   itemsDamaged: number;
 }
 
-/** The first and the longest delay between polls of an empty partition. */
+/** The first and the longest delay between polls of an empty partition. The polls find the reports that other brokers have queued. */
 const idleMsMin = 10;
-const idleMsMax = 500;
+const idleMsMax = 2_000;
 /** How often abandoned and postponed items are requeued, in milliseconds. */
 const reclaimIntervalMs = 5_000;
 /** The first and the longest delay before an unreachable partition is retried. */
@@ -50,6 +50,8 @@ export class PartitionDrain {
   readonly #partition: number;
   readonly #counters: QueueCounters;
   #wake: (() => void) | undefined;
+  /** Whether reports may have been queued since the last poll began. */
+  #isWoken = false;
   #reclaimAtMs = 0;
 
   constructor(deps: QueueDrainDeps, partition: number, counters: QueueCounters) {
@@ -60,6 +62,7 @@ export class PartitionDrain {
 
   /** Polls the partition now, instead of after the idle delay. */
   wake(): void {
+    this.#isWoken = true;
     this.#wake?.();
   }
 
@@ -69,6 +72,7 @@ export class PartitionDrain {
     const retryBackoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
     while (!signal.aborted) {
       const queue = this.#deps.isRefusing() ? undefined : this.#deps.queue();
+      this.#isWoken = false;
       try {
         if (queue !== undefined) await this.#reclaim(queue);
         const taken = await queue?.take(this.#partition);
@@ -78,7 +82,7 @@ export class PartitionDrain {
           idleBackoff.reset();
           continue;
         }
-        await this.#idle(idleBackoff.next(), signal);
+        if (!this.#isWoken) await this.#idle(idleBackoff.next(), signal);
       } catch (error) {
         // The loop retries until the partition is reachable. Store errors are not logged, because senders get them from the
         // queue.
