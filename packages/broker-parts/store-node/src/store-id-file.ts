@@ -70,7 +70,9 @@ export class StoreIdFile {
    * @param isLast - true when the store is closing, to save regardless
    */
   noteWrites(lastWrites: LastWrites, isLast: boolean): void {
-    const isUrgent = isLast || !isDeepStrictEqual(lastWrites.storeMarks, this.#newestWrites?.storeMarks);
+    // Marks that are no longer listed are about to be deleted, and the next process must not expect them.
+    const marksOf = (writes?: LastWrites) => [writes?.storeMarks, Object.keys(writes?.marks ?? {})];
+    const isUrgent = isLast || !isDeepStrictEqual(marksOf(lastWrites), marksOf(this.#newestWrites));
     this.#newestWrites = lastWrites;
     const nowMs = performance.now();
     if (!isUrgent && nowMs - this.#writesNotedAtMs < writesIntervalMs) return;

@@ -15,6 +15,7 @@ import type { ServerCommands } from "./server-commands.ts";
 import type { CallOptions } from "./servers.ts";
 import { slotOf } from "./slot.ts";
 import { type MarkIds, namesOf, type RedisLayout, StoreMarks, type StoreMarksReport } from "./store-marks.ts";
+import { SurplusMarks } from "./surplus-marks.ts";
 import { describeGap, type LastWrites, touches, WriteMarks } from "./write-marks.ts";
 
 /** Receives the warnings of the store's background checks. A pino logger implements this interface. */
@@ -74,6 +75,7 @@ export class ServerWatch {
   readonly #deps: ServerWatchDeps;
   readonly #marks: StoreMarks;
   readonly #writeMarks: WriteMarks;
+  readonly #surplus: SurplusMarks;
   readonly #health: ServerHealthWatch;
   #emptied: Loss[] = [];
   /** The store marks that the previous process knew. */
@@ -82,6 +84,7 @@ export class ServerWatch {
   #untaken: MarkIds = {};
   /** The tags whose write marks are missing, each with the store marks' count of misses from before. */
   readonly #unexplained = new Map<string, number>();
+  #isWatching = false;
 
   constructor(store: WatchedStore, deps: ServerWatchDeps) {
     const { servers, keys, layout } = store;
@@ -93,6 +96,7 @@ export class ServerWatch {
       keyOf: (tag) => keys.mark(tag),
       newStoreId: () => randomBytes(8).toString("hex"),
       cluster: deps.cluster ?? (() => ""),
+      onNewTag: (tag) => this.#writeMarks.refer(tag),
       onEmptied: (report, lost) => {
         const isEarlier = Object.entries(lost).some(([tag, id]) => this.#expected[tag] === id);
         this.#untaken = { ...lost, ...this.#untaken };
@@ -110,12 +114,21 @@ export class ServerWatch {
         deps.onLastWrites?.({ ...last, storeId: this.storeId, storeMarks });
         // After a failure, the next mark starts another attempt.
         if (this.#unexplained.size > 0) this.#checkStoreMarks().catch(() => {});
+        else if (this.#isWatching) void this.#surplus.sweep();
       },
       misses: () => this.#marks.misses,
       // FLUSHALL, or a restart behind a proxy, empties a server without closing a connection.
       onMarkMissing: (tag, missesBefore) => this.#unexplained.set(tag, missesBefore),
       onDeleted: () => deps.onDeleted?.(),
       onGap: (gap) => deps.logger?.warn({ server: gap.server }, describeGap(gap)),
+    });
+    this.#surplus = new SurplusMarks({
+      servers,
+      keys,
+      storeMarks: this.#marks,
+      writeMarks: this.#writeMarks,
+      check: () => this.check(),
+      isEvidence: (tag) => tag in this.#untaken || this.#unexplained.has(tag),
     });
     this.#health = new ServerHealthWatch(store);
   }
@@ -134,6 +147,7 @@ export class ServerWatch {
     await this.#checkStoreMarks().catch(() => {});
     await this.#writeMarks.start();
     if (this.#unexplained.size > 0) await this.#checkStoreMarks().catch(() => {});
+    this.#isWatching = true;
   }
 
   /** Takes over what the previous process knew of the servers. */
@@ -171,6 +185,7 @@ export class ServerWatch {
 
   /** Records the time of the last write, and stops watching. */
   async close(): Promise<void> {
+    this.#isWatching = false;
     await this.#writeMarks.look();
     this.#writeMarks.close();
     this.#marks.close();
@@ -200,7 +215,12 @@ export class ServerWatch {
 
   /** Whether a process that does not read segments has used the store lately. @throws {StoreError} STORE_UNAVAILABLE */
   hasOlderProcesses(): Promise<boolean> {
-    return this.#writeMarks.hasOlderProcesses();
+    return this.#writeMarks.hasProcessesBefore("segments");
+  }
+
+  /** Whether all processes that have used the store lately register a host that resumes. @throws {StoreError} STORE_UNAVAILABLE */
+  async areResumptionsRegistered(): Promise<boolean> {
+    return !(await this.#writeMarks.hasProcessesBefore("references"));
   }
 
   /** See {@link WriteMarks.loggingProcesses}. */

@@ -40,6 +40,8 @@ export interface StoreMarksDeps {
   readonly newStoreId: () => string;
   /** Returns the current name of the broker cluster; empty if it has none. */
   readonly cluster: () => string;
+  /** Called before a mark that is not known yet is read or created. It must not reject. */
+  readonly onNewTag?: (tag: string) => Promise<void>;
   /** Called when data is gone, and a second check has confirmed it. `lost` has the missing marks. */
   readonly onEmptied: (report: StoreMarksReport, lost: MarkIds) => void;
 }
@@ -72,9 +74,9 @@ const retryDelayMs = 1000;
 const confirmDelayMs = 2000;
 
 /**
- * Detects a server that has come back without the store's data (R27). Each primary has a mark: a key under a hash tag of one of
- * its slots, which migrates with that slot and is never deleted. The marks are checked whenever links or primaries change. If a
- * mark is missing, the server's other data is gone too.
+ * Detects a server that has come back without the store's data (R27). Each primary has a mark: a key under the hash tag of its
+ * first slot, which migrates with that slot and is not deleted while a process knows it. The marks are checked whenever links or
+ * primaries change. If a mark is missing, the server's other data is gone too.
  */
 export class StoreMarks {
   readonly #deps: StoreMarksDeps;
@@ -140,6 +142,15 @@ export class StoreMarks {
   /** Adds the marks that an earlier process knew. The next check finds those that are missing. */
   expect(ids: MarkIds): void {
     for (const [tag, id] of Object.entries(ids)) this.#tags.set(tag, id);
+  }
+
+  /** Stops checking a mark, unless it is missing and that has not been reported yet. @returns whether it is forgotten */
+  async forget(tag: string): Promise<boolean> {
+    // A look that is under way would add it again.
+    while (this.#look !== undefined) await Promise.allSettled([this.#look]);
+    if (this.#missed.has(tag)) return false;
+    this.#tags.delete(tag);
+    return true;
   }
 
   /** Whether any mark has the version that allows segments. */
@@ -228,8 +239,11 @@ export class StoreMarks {
 
   async #find(): Promise<StoreMarksReport> {
     const primaries = this.#deps.servers.primaries();
-    const tags = new Set([...Object.keys(this.ids), ...primaries.map(({ tag }) => tag)]);
-    const { present, failures } = await this.#readReachable([...tags]);
+    const { ids } = this;
+    const added = primaries.map(({ tag }) => tag).filter((tag) => !(tag in ids));
+    await Promise.all(added.map((tag) => this.#deps.onNewTag?.(tag)));
+    const tags = [...Object.keys(ids), ...added];
+    const { present, failures } = await this.#readReachable(tags);
     this.#unread.clear();
     for (const tag of failures.keys()) this.#unread.add(tag);
     // Compare the ids, not just the presence: another broker may already have found the server empty and marked it again.
@@ -249,9 +263,7 @@ export class StoreMarks {
     }
     if (failures.size > 0) throw failures.values().next().value;
     await this.#claim(present);
-    const unmarked = primaries.filter(
-      (primary) => ![...this.#tags.keys()].some((tag) => hasTag(primary, tag)),
-    );
+    const unmarked = primaries.filter(({ tag }) => !this.#tags.has(tag));
     let store = this.#store;
     if (store === undefined) {
       // Mark one server first, so that brokers that start concurrently agree on a single store id there.
@@ -383,7 +395,8 @@ export function namesOf(primaries: readonly PrimarySlots[], tags: readonly strin
   return primaries.filter((primary) => tags.some((tag) => hasTag(primary, tag))).map(({ name }) => name);
 }
 
-function hasTag({ slots }: PrimarySlots, tag: string): boolean {
+/** Whether a primary serves the slot of a tag. */
+export function hasTag({ slots }: PrimarySlots, tag: string): boolean {
   const slot = slotOf(tag);
   return slots.some(([first, last]) => first <= slot && slot <= last);
 }

@@ -61,6 +61,11 @@ const gapsMax = 100;
 const segmentsPrefix = "segments:";
 /** A process that logs its changes has a field with its mark and its run id. Earlier releases skip it because of its prefix. */
 const changesPrefix = `${segmentsPrefix}changes:`;
+/**
+ * A process of release 0.5.0 or later repeats its mark in a field with this prefix. It refers to each store mark that it knows, and
+ * registers a host that resumes after a gap. Earlier releases skip the field because of its prefix.
+ */
+const referencesPrefix = `${segmentsPrefix}references:`;
 /** The field whose value changes with each announced delete. */
 const deletedField = "deleted";
 /** How long a running process may take to set its next mark, and how often `announceDelete` polls for that. */
@@ -77,6 +82,9 @@ const silentMs = 2 * idleIntervalMs;
 const advanceScript = `if (tonumber(redis.call('HGET', KEYS[1], ARGV[1])) or 0) <= tonumber(ARGV[2]) then
   redis.call('HSET', KEYS[1], unpack(ARGV))
 end`;
+
+/** Sets one field, even on a server that is out of memory. */
+const setScript = `${evenWhenFull("KEYS[1]")} redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])`;
 
 /**
  * Detects a server that fell back to an older copy of its data: a snapshot after a crash, or a replica that lagged.
@@ -137,6 +145,50 @@ export class WriteMarks {
     }
   }
 
+  /** The tags under which this process has marks. */
+  get tags(): string[] {
+    return [...this.#marks.keys()];
+  }
+
+  /** Refers to a tag before its first mark is set, so that other processes keep its store mark. It never rejects. */
+  async refer(tag: string): Promise<void> {
+    // Before the start, the writer id is not final, and the first look follows at once.
+    if (this.#timer === undefined || this.#marks.has(tag)) return;
+    const { servers, marksKey } = this.#deps;
+    const command = ["EVAL", setScript, 1, marksKey(tag), referencesPrefix + this.#writer, 0] as const;
+    await servers.send(tag, [command], { signal: AbortSignal.timeout(intervalMs) }).catch(() => {
+      // The next look sets the same field.
+    });
+  }
+
+  /** Moves the gaps of a tag to another one. @throws {ServerError} */
+  async moveGaps(tag: string, successor: string): Promise<void> {
+    const { servers, gapsKey } = this.#deps;
+    const [members] = (await servers.read(tag, [["SMEMBERS", gapsKey(tag)]])) as [string[]];
+    if (members.length === 0) return;
+    await servers.send(successor, [["SADD", gapsKey(successor), ...members]]);
+    // Readers must know them under the new tag before they disappear under the old one.
+    await this.#looking;
+    await this.look();
+    await servers.send(tag, [["SREM", gapsKey(tag), ...members]]);
+  }
+
+  /** Stops setting and checking the marks of a tag. The next look follows within a second. */
+  async forget(tag: string): Promise<void> {
+    while (this.#looking !== undefined) await this.#looking;
+    for (const known of [this.#marks, this.#missesAtMark, this.#gaps, this.#deleted]) known.delete(tag);
+    this.#isDue = true;
+  }
+
+  /** Removes this process's fields under a forgotten tag. @throws {ServerError} */
+  async release(tag: string): Promise<void> {
+    const { servers, marksKey } = this.#deps;
+    const fields = ["", segmentsPrefix, changesPrefix, referencesPrefix].map(
+      (prefix) => prefix + this.#writer,
+    );
+    await servers.send(tag, [["HDEL", marksKey(tag), ...fields]]);
+  }
+
   /** Continues with the marks of an earlier process. Call it before {@link start}. */
   resume({ writer, marks, lateWrites = [] }: LastWrites): void {
     this.#writer = writer;
@@ -166,15 +218,16 @@ export class WriteMarks {
     this.#isDue = true;
   }
 
-  /** Whether a process that does not read segments has used a primary lately. @throws {ServerError} */
-  async hasOlderProcesses(): Promise<boolean> {
+  /** Whether a process of a release without a feature has used a primary lately. @throws {ServerError} */
+  async hasProcessesBefore(feature: "segments" | "references"): Promise<boolean> {
+    const prefix = feature === "segments" ? segmentsPrefix : referencesPrefix;
     const { servers, now } = this.#deps;
     const all = await Promise.all(servers.primaries().map(({ tag }) => this.#marksOf(tag)));
     return all.some((marks) =>
       [...marks].some(
         ([writer, atMs]) =>
           !writer.startsWith(segmentsPrefix) &&
-          marks.get(segmentsPrefix + writer) !== atMs &&
+          marks.get(prefix + writer) !== atMs &&
           now() - Number(atMs) < endedMs,
       ),
     );
@@ -212,8 +265,7 @@ export class WriteMarks {
   async announceDelete(): Promise<void> {
     const { servers, marksKey, now } = this.#deps;
     const { tag } = servers.primaries()[0]!;
-    const script = `${evenWhenFull("KEYS[1]")} redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])`;
-    await servers.send(tag, [["EVAL", script, 1, marksKey(tag), deletedField, randomUUID()]]);
+    await servers.send(tag, [["EVAL", setScript, 1, marksKey(tag), deletedField, randomUUID()]]);
     let unaware = [...(await this.#marksOf(tag))].filter(
       ([writer, atMs]) => !writer.endsWith(this.#writer) && now() - Number(atMs) < noticeMs,
     );
@@ -324,8 +376,9 @@ export class WriteMarks {
 
   #fieldsOf(mark: number): (string | number)[] {
     const writer = this.#writer;
-    if (!this.#deps.isPacked) return [writer, mark];
-    return [writer, mark, segmentsPrefix + writer, mark, changesPrefix + writer, `${mark} ${this.#runId}`];
+    const fields = [writer, mark, referencesPrefix + writer, mark];
+    if (!this.#deps.isPacked) return fields;
+    return [...fields, segmentsPrefix + writer, mark, changesPrefix + writer, `${mark} ${this.#runId}`];
   }
 
   async #note(tag: string, range: TimeRange): Promise<void> {
