@@ -108,6 +108,7 @@ export function createParts(servers: Servers, deps: RedisStoreDeps, owner: Parts
       ...base,
       written: () => writerHosts.registered(),
       register: (hostIds) => registry.registerHosts(hostIds),
+      areResumptionsRegistered: () => watch.areResumptionsRegistered(),
     },
     { ...limits, hostIdleMs, hostBytesMax },
   );

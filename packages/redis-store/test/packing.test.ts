@@ -45,7 +45,12 @@ async function openStore(
 }
 
 function mirrorOn(servers: Servers, keys: KeySpace): Mirror {
-  const alone = { written: () => [], register: () => Promise.resolve(), now: Date.now };
+  const alone = {
+    written: () => [],
+    register: () => Promise.resolve(),
+    areResumptionsRegistered: () => Promise.resolve(true),
+    now: Date.now,
+  };
   const bounds = { hostIdleMs: Number.MAX_SAFE_INTEGER, hostBytesMax: Number.MAX_SAFE_INTEGER };
   return new Mirror({ servers, keys, seriesLists: new KnownSeriesLists(), ...alone }, bounds);
 }

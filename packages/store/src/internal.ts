@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export { hostMemoryBytes } from "./catalogue/catalogue.ts";
 export { isOldEnough } from "./catalogue/ended-series.ts";
 export { listMatchingHosts } from "./catalogue/host-list.ts";
 export { isKeyBefore } from "./catalogue/key-order.ts";

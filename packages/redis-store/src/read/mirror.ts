@@ -1,6 +1,5 @@
 import { nextQueryTurn, registerQuery } from "@mon/base/internal";
 import {
-  blockMs,
   compileMatchers,
   type SampleSelector,
   type SeriesSelector,
@@ -8,16 +7,18 @@ import {
   type TimeRange,
 } from "@mon/store";
 import { Catalogue, type CatalogueOptions, type HostState } from "@mon/store/driver";
-import { type KeySpace, registryPartitions } from "../keys/key-space.ts";
+import { hostMemoryBytes, inTurns, StepBudget } from "@mon/store/internal";
+import { registryPartitions } from "../keys/key-space.ts";
 import { registryPartition } from "../keys/registry-partition.ts";
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import { infoFrom } from "../servers/inspection.ts";
-import type { Servers } from "../servers/servers.ts";
 import { slotOf } from "../servers/slot.ts";
-import { ask, bytesOf, integerOf, numberOf, textOf } from "./ask.ts";
+import { ask, bytesOf, numberOf, textOf } from "./ask.ts";
 import { type HostRecord, lastSeenOf } from "./host-record.ts";
 import { readHashes, withPointers } from "./latest-pointers.ts";
 import { NewestProbe } from "./newest-probe.ts";
+import { RecalledHosts } from "./recalled-hosts.ts";
+import { SilentHosts, type SilentHostsDeps } from "./silent-hosts.ts";
 import {
   addSeries,
   readStoredHosts,
@@ -37,18 +38,17 @@ const seriesPerTurn = 512;
 const checkedSeriesMax = 262_144;
 /** The maximum number of attempts to read a registry partition that changes during the read. */
 const attemptsMax = 4;
-/** The limit on the series of evicted hosts that queries may load back into memory. A host counts as at least `perHostMin`. */
-const recalledSeries = { max: 131_072, perHostMin: 64 } as const;
+/** Idle hosts may take this share of `hostBytesMax`, and are recalled only while all hosts together take less than the second share. */
+const recalledShare = { own: 1 / 2, total: 3 / 4 } as const;
+/** An idle host that had to be read anyway, as at the start, stays in memory if it has reported this recently. Queries often need it. */
+const recentMs = 86_400_000;
 
-export interface MirrorDeps {
-  readonly servers: Servers;
-  readonly keys: KeySpace;
+export interface MirrorDeps extends SilentHostsDeps {
   readonly seriesLists: KnownSeriesLists;
   /** Hosts that this process has written to, with their partitions of the registry. */
   readonly written: () => Iterable<{ readonly hostId: string; readonly partition: number }>;
   /** Marks hosts as changed in the registry. */
   readonly register: (hostIds: readonly string[]) => Promise<void>;
-  readonly now: () => number;
 }
 
 /** What a mirror keeps in memory. */
@@ -79,7 +79,7 @@ interface Partition {
 /**
  * An in-memory copy of the hosts and series in Redis, for queries over many hosts. It is refreshed before each query: the
  * registry lists the hosts that have changed since the last refresh, and only those are read again (R20). For idle hosts it keeps
- * only a summary, and each query that needs more reads it from Redis.
+ * only a summary. A query recalls those that have its metric, within a limit in bytes, and reads the rest from Redis each time.
  */
 export class Mirror {
   readonly catalogue: Catalogue;
@@ -90,9 +90,11 @@ export class Mirror {
   /** The version of each host in memory. */
   readonly #versions = new Map<string, string>();
   readonly #partitions: readonly Partition[];
-  /** Idle hosts that a query has loaded back into memory, where they stay for `hostIdleMs`. */
-  readonly #recalled = new Map<string, { readonly atMs: number; readonly series: number }>();
-  #recalledSeries = 0;
+  /** Idle hosts that are in memory for queries. They stay for `hostIdleMs` after their last use, unless others need the room. */
+  readonly #recalled: RecalledHosts;
+  /** Settles when all recalls that were requested so far have ended. */
+  #recalling: Promise<unknown> = Promise.resolve();
+  readonly #silent: SilentHosts;
   readonly #probe: NewestProbe;
   /** Settles when all pages that were requested so far are in the catalogue. */
   #loaded: Promise<unknown> = Promise.resolve();
@@ -108,6 +110,8 @@ export class Mirror {
     registerQuery(this.#loading, { isRule: true });
     this.stored = new StoredHosts(deps);
     this.#probe = new NewestProbe(deps);
+    this.#recalled = new RecalledHosts(recalledShare.own * options.hostBytesMax, deps.now);
+    this.#silent = new SilentHosts(deps);
     this.catalogue = new Catalogue(options);
     this.#partitions = Array.from({ length: registryPartitions }, (_, number) => ({
       number,
@@ -245,6 +249,7 @@ export class Mirror {
       partition.links = links;
     }
     const missing = this.#missingFrom(whole);
+    for (const hostId of [...changed, ...missing.keys()]) this.#silent.forget(hostId);
     const { wanted = [], skipped = [] } = Object.groupBy([...changed, ...missing.keys()], (hostId) =>
       isWanted(slotOf(hostId)) ? "wanted" : "skipped",
     );
@@ -327,9 +332,32 @@ export class Mirror {
       this.#take(stored);
       series += stored.series.length;
     }
+    for (const hostId of hostIds) this.#account(hostId);
     this.#evict(hostIds.filter((hostId) => this.#isIdle(hostId)));
     while (this.#isFull) this.#makeRoom();
     return series;
+  }
+
+  /** Decides whether a host that has just been read counts as recalled. */
+  #account(hostId: string): void {
+    const host = this.catalogue.host(hostId);
+    if (host === undefined) return;
+    const recalled = this.#recalled;
+    const bytes = hostMemoryBytes(host.series.size);
+    const isRecent = Math.abs(this.#deps.now() - host.lastSeenMs) < recentMs;
+    if (!this.#isLongAgo(host.lastSeenMs)) recalled.delete(hostId);
+    else if (isRecent && !recalled.has(hostId) && bytes <= this.#recallRoom)
+      recalled.add(hostId, bytes, false);
+  }
+
+  get #recallRoom(): number {
+    const left = recalledShare.total * this.#options.hostBytesMax - this.catalogue.memoryBytes;
+    return Math.min(this.#recalled.room, left);
+  }
+
+  /** Records that a query has selected a host, which keeps an idle one in memory. */
+  use(hostId: string): void {
+    this.#recalled.use(hostId);
   }
 
   #take(stored: StoredHost): void {
@@ -358,6 +386,8 @@ export class Mirror {
     this.catalogue.forget(hostIds);
     for (const hostId of hostIds) {
       this.#versions.delete(hostId);
+      this.#recalled.delete(hostId);
+      this.#silent.forget(hostId);
       if (evicted.has(hostId)) evicted.delete(hostId);
     }
   }
@@ -388,7 +418,10 @@ export class Mirror {
     if (hostIds.length === 0) return;
     this.#generation++;
     this.catalogue.evict(hostIds);
-    for (const hostId of hostIds) this.#versions.delete(hostId);
+    for (const hostId of hostIds) {
+      this.#versions.delete(hostId);
+      this.#recalled.delete(hostId);
+    }
   }
 
   /**
@@ -397,11 +430,7 @@ export class Mirror {
    * @throws {StoreError} STORE_UNAVAILABLE
    */
   async evictIdle(): Promise<void> {
-    for (const [hostId, { atMs, series }] of this.#recalled) {
-      if (!this.#isLongAgo(atMs)) continue;
-      this.#recalled.delete(hostId);
-      this.#recalledSeries -= series;
-    }
+    this.#recalled.expire((atMs) => this.#isLongAgo(atMs));
     const idle = this.catalogue.hostIds().filter((hostId) => this.#isIdle(hostId));
     for (let begin = 0; begin < idle.length; begin += hostsPerPage) {
       const page = idle.slice(begin, begin + hostsPerPage);
@@ -468,7 +497,8 @@ export class Mirror {
       [...(host.lastSeenBefore(range.startMs) ?? [])].some((number) => matchesSeries(host.series.at(number)));
     const doubtful: HostState[] = [];
     let checked = 0;
-    for (const host of catalogue.hostsOf(hostIds ?? catalogue.hostIds())) {
+    const inMemory = await this.#withoutEnded(hostIds ?? catalogue.hostIds(), range);
+    for (const host of catalogue.hostsOf(inMemory)) {
       if (host === undefined) continue;
       if (host.lastSeenMs < range.startMs) doubtful.push(host);
       else if (host.outline().oldestMs < range.startMs) {
@@ -481,7 +511,7 @@ export class Mirror {
       await this.update(changed, true);
     }
     // This comes last, because it may evict other hosts, which have to be up to date by then.
-    await this.#refreshEvicted(hostIds, range);
+    await this.#refreshEvicted(this.#evictedAmong(hostIds), { ...asked, range });
     return selector;
   }
 
@@ -499,49 +529,88 @@ export class Mirror {
       ...(matchers && { matchers }),
       ...(signal && { signal }),
     };
-    if (evicted.size === 0) return selector;
-    // Decide now which hosts are evicted. A host that is evicted later has a stale last-seen time, and must not be filtered by
-    // it.
-    const all = hostIds ?? [...catalogue.hostIds(), ...evicted.ids()];
-    const wereEvicted = all.map((hostId) => evicted.has(hostId));
-    await this.#refreshEvicted(hostIds, range);
-    return {
-      ...selector,
-      hostIds: all.filter((id, i) => !wereEvicted[i] || !evicted.has(id) || evicted.isWithin(id, range)),
-    };
+    if (evicted.size + this.#recalled.size === 0) return selector;
+    // Decide now which hosts are evicted. A host that is evicted later has a stale last-seen time, and must not be filtered by it.
+    const inMemory = hostIds?.filter((hostId) => !evicted.has(hostId)) ?? catalogue.hostIds();
+    const wereEvicted = this.#evictedAmong(hostIds);
+    const active = await this.#withoutEnded(inMemory, range);
+    // The order must not depend on where the hosts were, because the list is part of the key of a cached selection.
+    return { ...selector, hostIds: [...active, ...(await this.#refreshEvicted(wereEvicted, asked))].sort() };
   }
 
-  /** Finds out which evicted hosts have samples in a range, and brings some of them back into memory. */
-  async #refreshEvicted(hostIds: readonly string[] | undefined, range: TimeRange): Promise<void> {
-    const { servers, keys, now } = this.#deps;
+  #evictedAmong(hostIds: readonly string[] | undefined): readonly string[] {
     const { evicted } = this.catalogue;
-    if (evicted.size === 0) return;
-    const sinceStart = { startMs: range.startMs, endMs: Number.POSITIVE_INFINITY };
-    const silent = (hostIds ?? evicted.ids()).filter(
-      (id) => evicted.has(id) && !evicted.isWithin(id, sinceStart),
+    return hostIds?.filter((hostId) => evicted.has(hostId)) ?? evicted.ids();
+  }
+
+  /** Leaves out the recalled hosts whose last block has ended before a range. */
+  async #withoutEnded(hostIds: readonly string[], { startMs }: TimeRange): Promise<readonly string[]> {
+    if (this.#recalled.size === 0) return hostIds;
+    const { silent = [], others = [] } = Object.groupBy(hostIds, (hostId) =>
+      this.#recalled.has(hostId) && (this.catalogue.host(hostId)?.lastSeenMs ?? startMs) < startMs
+        ? "silent"
+        : "others",
     );
-    for (let begin = 0; begin < silent.length; begin += hostsPerPage) {
-      const page = silent.slice(begin, begin + hostsPerPage);
-      const replies = await ask(
-        servers,
-        page.map((hostId) => ({
-          slot: slotOf(hostId),
-          encode: (commands) =>
-            commands.begin(4).text("ZREVRANGE").text(keys.index(hostId)).text("0").text("0"),
-        })),
-      );
-      const reachesRange = (start: Uint8Array): boolean => integerOf(start) + blockMs > range.startMs;
-      await this.update(page.filter((_, i) => bytesOf(replies[i]![0]).some(reachesRange)));
+    return others.concat(await this.#silent.reaching(silent, startMs));
+  }
+
+  /** Returns those of some evicted hosts that may have selected samples, and brings as many as fit back into memory. */
+  async #refreshEvicted(
+    hostIds: readonly string[],
+    { matchers = [], range, signal }: SampleSelector,
+  ): Promise<string[]> {
+    if (hostIds.length === 0) return [];
+    const { evicted } = this.catalogue;
+    const unended = hostIds.filter((hostId) => !this.#silent.hasEnded(hostId, range.startMs));
+    const compiled = compileMatchers(matchers);
+    const withMetric = await inTurns(evicted.withMetric(unended, compiled, new StepBudget()), () =>
+      nextQueryTurn(signal),
+    );
+    const sinceStart = { startMs: range.startMs, endMs: Number.POSITIVE_INFINITY };
+    const { silent = [], others = [] } = Object.groupBy(withMetric, (hostId) =>
+      evicted.has(hostId) && !evicted.isWithin(hostId, sinceStart) ? "silent" : "others",
+    );
+    const reaching = await this.#silent.reaching(silent, range.startMs);
+    const wanted = others.concat(reaching);
+    await this.#recall(wanted);
+    const unrecalled = reaching.filter((hostId) => evicted.has(hostId));
+    for (let begin = 0; begin < unrecalled.length; begin += hostsPerPage)
+      await this.update(unrecalled.slice(begin, begin + hostsPerPage));
+    return wanted.filter((hostId) => !evicted.has(hostId) || evicted.isWithin(hostId, range));
+  }
+
+  /** Loads evicted hosts while there is room. Recalls run one at a time, so that concurrent queries do not read a host twice. */
+  async #recall(hostIds: readonly string[]): Promise<void> {
+    if (hostIds.length === 0) return;
+    const recall = this.#recalling.then(() => this.#recallNow(hostIds));
+    this.#recalling = recall.catch(() => {});
+    await recall;
+  }
+
+  async #recallNow(hostIds: readonly string[]): Promise<void> {
+    const { evicted } = this.catalogue;
+    const bytesOfHost = (hostId: string): number => hostMemoryBytes(this.seriesOf(hostId));
+    const absent = hostIds.filter((hostId) => evicted.has(hostId));
+    const needed = new Set(hostIds);
+    const lacking = absent.reduce((sum, hostId) => sum + bytesOfHost(hostId), 0) - this.#recallRoom;
+    const displaced = this.#recalled.leastUsed(lacking, (hostId) => needed.has(hostId));
+    // They may have reported since they were read, and a list of series relies on their last-seen times.
+    for (let begin = 0; begin < displaced.length; begin += hostsPerPage)
+      await this.update(displaced.slice(begin, begin + hostsPerPage));
+    this.#evict(displaced.filter((hostId) => this.#recalled.has(hostId)));
+    const chosen: string[] = [];
+    let room = this.#recallRoom;
+    for (const hostId of absent) {
+      const bytes = bytesOfHost(hostId);
+      if (bytes > room || !evicted.has(hostId)) continue;
+      room -= bytes;
+      this.#recalled.add(hostId, bytes, true);
+      chosen.push(hostId);
     }
-    if (this.catalogue.memoryBytes > this.#options.hostBytesMax / 2) return;
-    const recalled: string[] = [];
-    for (const hostId of hostIds?.filter((id) => evicted.isWithin(id, range)) ?? evicted.within(range)) {
-      const series = Math.max(this.seriesOf(hostId), recalledSeries.perHostMin);
-      if (this.#recalled.has(hostId) || this.#recalledSeries + series > recalledSeries.max) continue;
-      this.#recalled.set(hostId, { atMs: now(), series });
-      this.#recalledSeries += series;
-      recalled.push(hostId);
+    try {
+      await this.load(chosen);
+    } finally {
+      for (const hostId of chosen) if (evicted.has(hostId)) this.#recalled.delete(hostId);
     }
-    await this.load(recalled);
   }
 }

@@ -28,7 +28,10 @@ export class SelectionCache {
     const key = JSON.stringify([selector.matchers, selector.hostIds]);
     const known = lists.get(key);
     if (known !== undefined) {
-      for (const host of known) yield host;
+      for (const host of known) {
+        this.#mirror.use(host.hostId);
+        yield host;
+      }
       return;
     }
     const hosts: HostSeries[] = [];
@@ -44,6 +47,7 @@ export class SelectionCache {
         ? bytesMax
         : listedBytes.host + listedBytes.series * host.series.length;
       if (bytes <= bytesMax) hosts.push(host);
+      this.#mirror.use(host.hostId);
       yield host;
     }
     lists.set(key, hosts, bytes);

@@ -27,10 +27,12 @@ export class Registry {
 
   /** Registers the stored version of each host. Returns the error for each host that could not be registered. */
   async register(writerHosts: readonly WriterHost[]): Promise<ReadonlyMap<WriterHost, ServerError>> {
-    const versions = writerHosts.map(({ storedVersion }) => storedVersion);
+    const versions = writerHosts.map(({ storedVersion, resumptions }) => ({ storedVersion, resumptions }));
     const failures = await this.#registerEach(writerHosts, this.#copies, ({ hostId }) => hostId);
     for (const [i, writerHost] of writerHosts.entries()) {
-      if (!failures.has(writerHost)) writerHost.registeredVersion = versions[i]!;
+      if (failures.has(writerHost)) continue;
+      writerHost.registeredVersion = versions[i]!.storedVersion;
+      writerHost.registeredResumptions = versions[i]!.resumptions;
     }
     return failures;
   }

@@ -1,4 +1,4 @@
-import type { Fragment } from "@mon/store";
+import { blockMs, type Fragment } from "@mon/store";
 import { HostBuckets } from "../keys/host-buckets.ts";
 import type { KeySpace } from "../keys/key-space.ts";
 import { registryPartition } from "../keys/registry-partition.ts";
@@ -44,6 +44,9 @@ export class WriterHost {
   hasSeries: boolean;
   /** The version that was registered last. */
   registeredVersion: string | undefined;
+  /** How often the host has resumed, as {@link noteStored} counts it, and that number at the last registration. */
+  resumptions = 0;
+  registeredResumptions = 0;
   /** The approximate number of fields in the host's hash. */
   fields: number;
   /** When {@link fields} exceeds this, the host's newest fragments are condensed. */
@@ -54,6 +57,7 @@ export class WriterHost {
   #underWay = 0;
   #settled: PromiseWithResolvers<void> | undefined;
   readonly #keys: KeySpace;
+  #newestBlockMs = Number.NEGATIVE_INFINITY;
   #headBucketMs = Number.NaN;
   #head: Uint8Array = new Uint8Array(0);
 
@@ -98,6 +102,22 @@ export class WriterHost {
     if (--this.#underWay > 0) return;
     this.#settled?.resolve();
     this.#settled = undefined;
+  }
+
+  /** Whether the registry shows all that readers must learn from it. */
+  get isRegistered(): boolean {
+    return this.storedVersion === this.registeredVersion && this.resumptions === this.registeredResumptions;
+  }
+
+  /**
+   * Records a stored bucket. Readers stop asking about a silent host once the block after its last one has closed, so a new block needs
+   * a registration unless it is the next one and still open.
+   */
+  noteStored(bucketStartMs: number, nowMs: number): void {
+    if (bucketStartMs < this.#newestBlockMs + blockMs) return;
+    const blockStartMs = this.buckets.blockOf(bucketStartMs);
+    if (blockStartMs > this.#newestBlockMs + blockMs || blockStartMs + blockMs <= nowMs) this.resumptions++;
+    this.#newestBlockMs = blockStartMs;
   }
 
   bucketKey(bucketStartMs: number): string {

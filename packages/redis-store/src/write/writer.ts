@@ -262,8 +262,7 @@ export class Writer {
         const { writerHost } = unit.groups[0]!;
         if (this.#settle(unit, outcome, admitted, results))
           for (const { places } of unit.groups) again.push(...places);
-        else if (writerHost.storedVersion !== "" && writerHost.storedVersion !== writerHost.registeredVersion)
-          unregistered.add(writerHost);
+        else if (writerHost.storedVersion !== "" && !writerHost.isRegistered) unregistered.add(writerHost);
       }
     }
     if (unregistered.size > 0) await this.#register(groups, unregistered, results);
@@ -293,7 +292,10 @@ export class Writer {
     }
     writerHost.storedVersion = unit.version;
     // The script stores all fragments of closed blocks, and the first one of an open block.
-    if (unit.way === "script") this.#addToBacklog(groups[0]!, pointerWriter === undefined);
+    if (unit.way === "script") {
+      this.#addToBacklog(groups[0]!, pointerWriter === undefined);
+      writerHost.noteStored(groups[0]!.bucketStartMs, this.#deps.now());
+    }
     // The lost-keys check prefers an open bucket, because for a closed block the script rewrites all index entries each time.
     if (pointerWriter !== undefined || !writerHosts.written.has(writerHost))
       writerHosts.written.set(writerHost, groups.at(-1)!.bucketStartMs);

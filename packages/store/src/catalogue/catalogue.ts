@@ -34,6 +34,11 @@ const seriesBytes = 600;
 /** The additional memory for each host that has a series: the newest value, and an entry in two lists. */
 const hostSeriesBytes = 24;
 
+/** Returns an upper bound on what a host with this many series adds to {@link Catalogue.memoryBytes}. */
+export function hostMemoryBytes(series: number): number {
+  return hostBytes + series * (seriesBytes + hostSeriesBytes);
+}
+
 /** The result of observing a fragment. */
 export interface Observation {
   /** The host's state after the fragment was recorded. */

@@ -1,9 +1,11 @@
+import type { CompiledMatchers } from "../matcher/matcher.ts";
 import type { Series } from "../sample/sample.ts";
 import type { TimeRange } from "../sample/time-range.ts";
 import { MetricTally } from "./metric-tally.ts";
 import { OrderedIds } from "./ordered-ids.ts";
 import { hasInstance, type SeriesCounts, type SeriesLimits, SeriesRoom } from "./series-limits.ts";
 import { SharedLists } from "./shared-lists.ts";
+import { type InTurns, lookSteps, type StepBudget } from "./turns.ts";
 
 /** What a catalogue keeps in memory of a host that it has evicted. */
 export interface HostOutline {
@@ -179,6 +181,38 @@ export class EvictedHosts {
     // Most queries ask for the last minutes, and most hosts are evicted because they have been silent for longer.
     if (range.startMs > this.#seenMsMax) return [];
     return this.#idsWhere((place) => this.#overlaps(place, range));
+  }
+
+  /**
+   * Filters hosts down to those that may have a matching series, judging by metric names and label names only. Hosts that are not evicted
+   * any more are kept.
+   */
+  *withMetric(
+    hostIds: readonly string[],
+    matchers: CompiledMatchers,
+    budget: StepBudget,
+  ): InTurns<readonly string[]> {
+    if (matchers.onSeries.length === 0 || hostIds.length === 0) return hostIds;
+    // A host that is evicted again during a pause may have variants that the search has not seen.
+    const { lastNumber } = this.metrics;
+    const numbers = yield* this.metrics.matching(matchers, budget);
+    const results = new Map<Int32Array, boolean>();
+    const found: string[] = [];
+    for (const hostId of hostIds) {
+      const place = this.#places.get(hostId);
+      const counted = place === undefined ? undefined : (this.#counted[place] ?? nothing);
+      let steps = lookSteps;
+      if (counted !== undefined && !results.has(counted)) {
+        results.set(
+          counted,
+          counted.some((number, i) => i % 2 === 0 && (numbers.has(number) || number > lastNumber)),
+        );
+        steps += counted.length;
+      }
+      if (counted === undefined || results.get(counted)) found.push(hostId);
+      if (budget.isOver(steps)) yield;
+    }
+    return found;
   }
 
   /** Returns sorted ids that include those of {@link within}. If many hosts are in the range, these are all ids. */

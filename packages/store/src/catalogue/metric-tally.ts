@@ -77,19 +77,40 @@ export class MetricTally {
   }
 
   /** Whether any series may match, judging by metric names and label names only. */
-  *mayMatch({ onSeries }: CompiledMatchers, budget: StepBudget): InTurns<boolean> {
-    if (onSeries.length === 0) return true;
-    for (const { series } of this.variants()) {
-      let mayMatch = true;
-      for (const condition of onSeries) {
-        if (series.labels.some(({ name }) => name === condition.label)) continue;
-        mayMatch = condition.test(textOf(series, condition.label));
-        if (budget.isOver(condition.lastCost)) yield;
-        if (!mayMatch) break;
+  *mayMatch(matchers: CompiledMatchers, budget: StepBudget): InTurns<boolean> {
+    return matchers.onSeries.length === 0 || (yield* this.matching(matchers, budget, 1)).size > 0;
+  }
+
+  /** Returns the numbers of up to `limit` variants whose series may match, judging by metric names and label names only. */
+  *matching(
+    { onSeries }: CompiledMatchers,
+    budget: StepBudget,
+    limit: number = Number.POSITIVE_INFINITY,
+  ): InTurns<ReadonlySet<number>> {
+    const names = onSeries.find(
+      ({ label, literals, isNegated }) => label === "__name__" && literals && !isNegated,
+    )?.literals;
+    const metrics =
+      names === undefined ? this.#metrics.values() : Array.from(names, (name) => this.#metrics.get(name));
+    const numbers = new Set<number>();
+    for (const metric of metrics) {
+      for (const { series, number } of metric?.variants.values() ?? []) {
+        let mayMatch = true;
+        for (const condition of onSeries) {
+          if (series.labels.some(({ name }) => name === condition.label)) continue;
+          mayMatch = condition.test(textOf(series, condition.label));
+          if (budget.isOver(condition.lastCost)) yield;
+          if (!mayMatch) break;
+        }
+        if (mayMatch && numbers.add(number).size === limit) return numbers;
       }
-      if (mayMatch) return true;
     }
-    return false;
+    return numbers;
+  }
+
+  /** The highest number that a variant has had. */
+  get lastNumber(): number {
+    return this.#lastNumber;
   }
 
   /** Returns the metrics, sorted by name. */

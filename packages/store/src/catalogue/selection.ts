@@ -192,8 +192,10 @@ function* evictedWithin(
   budget: StepBudget,
 ): InTurns<readonly string[]> {
   if (evicted.size === 0 || !(yield* evicted.metrics.mayMatch(matchers, budget))) return [];
-  if (hostIds === undefined) return range === undefined ? evicted.ids() : evicted.within(range);
-  return hostIds.filter((hostId) => evicted.isWithin(hostId, range));
+  const within =
+    hostIds?.filter((hostId) => evicted.isWithin(hostId, range)) ??
+    (range === undefined ? evicted.ids() : evicted.within(range));
+  return yield* evicted.withMetric(within, matchers, budget);
 }
 
 /** Returns the sorted ids that meet the conditions on hosts. */
