@@ -40,10 +40,13 @@ export interface RedisStoreOptions {
   /**
    * Approximate limit on the memory for the host catalogue that queries use. Default 1 GiB. A host with 20 series that no other
    * host shares takes about 15 KiB. Above the limit, the quarter of the hosts that reported least recently is evicted, and each
-   * query that needs them reads them from Redis.
+   * query that needs them reads them from Redis. Idle hosts that queries have used may take half of the limit.
    */
   readonly hostBytesMax?: number;
-  /** The size of each of the three read caches (series list indexes, fragments, pages of segments). Default 32 MiB; 0 disables them. */
+  /**
+   * The size of each of the five read caches: listings of hosts, indexes of series lists, fragments, their decoded samples, and pages of
+   * segments. Default 32 MiB; 0 disables them.
+   */
   readonly chunkCacheBytesMax?: number;
 }
 

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { collect } from "../../../tools/harness/collect.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
 import { RedisStore } from "../src/index.ts";
@@ -54,6 +55,27 @@ async function attempt(work: () => Promise<unknown>): Promise<void> {
     if (!(error instanceof ServerError) || error.fault !== "unserved") throw error;
   }
 }
+
+test("a selection finds all samples of a host of which only some keys have moved (R15)", async () => {
+  const hostId = "selected";
+  const startMs = blockStart(hostId, Date.now()) - blockMs;
+  const store = await openStore("selected", Date.now);
+  const instants = [startMs, startMs + 60_000, startMs + 120_000];
+  await store.write(instants.map((ms) => report(hostId, ms, "a")));
+  const selected = async (): Promise<number[]> => {
+    const hosts = await collect(store.select({ range: { startMs, endMs: startMs + blockMs } }));
+    return hosts.flatMap(({ runs }) => runs.flatMap(({ timestampsMs }) => [...timestampsMs]));
+  };
+  expect(await selected()).toEqual(instants);
+  const migration = migrationOf(deployment, store.servers!, hostId);
+  await migration.begin();
+  for (const key of await migration.left()) {
+    await migration.move(key);
+    expect(await selected()).toEqual(instants);
+  }
+  await migration.finish();
+  expect(await selected()).toEqual(instants);
+});
 
 test("a block whose last bucket moves while it is packed keeps the newest values of all its series", async () => {
   const hostId = "packed";

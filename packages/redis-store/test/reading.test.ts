@@ -190,6 +190,27 @@ it("fetches a scrape once for all queries, and sees another broker's late write 
   expect((await store.latest(["h"]))[0]!.samples[0]).toMatchObject({ value: 3 });
 });
 
+it("fetches only the reports that a repeated selector has not decoded yet, unless one is gone (R20)", async () => {
+  const store = await open(standalone);
+  const other = await open(standalone, { prefix: `r${prefixes - 1}` });
+  const write = (...values: number[]) =>
+    other.write(values.map((value) => fragmentFromSamples("h", start + value, [{ name: "m", value }])));
+  const reads = vi.spyOn(store.servers!, "read");
+  const fetches = () =>
+    reads.mock.calls.filter(([[batch]]) => Buffer.from(batch!.commands).includes("HMGET"));
+  await write(1, 3, 4);
+  for (let i = 0; i < 3; i++) expect(await valuesOf(store, "m")).toEqual([1, 3, 4]);
+  expect(fetches()).toHaveLength(1);
+  await write(2, 5);
+  for (let i = 0; i < 2; i++) expect(await valuesOf(store, "m")).toEqual([1, 2, 3, 4, 5]);
+  // The command has its name, a key and two fields.
+  expect(Buffer.from(fetches().at(-1)![0][0]!.commands).toString("latin1")).toMatch(/^\*4\r/);
+  const [part] = await collect(store.select({ range: { startMs: start + 2, endMs: start + 3 } }));
+  expect([...part!.runs[0]!.values]).toEqual([2, 3]);
+  await other.deleteSamples({ selectors: [[]], range: { startMs: start + 3, endMs: start + 3 } });
+  expect(await valuesOf(store, "m")).toEqual([1, 2, 4, 5]);
+});
+
 it("lists no bucket of a packed block, unless it has a late sample (R15)", async () => {
   const store = await open(standalone);
   await store.write(scrapes([1, 2, 3_601, 3_604, 7_201, 7_202]));
@@ -219,6 +240,25 @@ it("reads cached pages after one round trip, and sees another broker's merge and
   await other.pack(start + 48 * blockMs);
   await other.deleteSamples({ selectors: [[]], range: { startMs: start + 2_000, endMs: start + 2_000 } });
   expect(await valuesOf(store, "m_1")).toEqual([1, 3_601, 3_602]);
+});
+
+it("checks a listing with one command, and sees a write that replaces a packed fragment (R20)", async () => {
+  const store = await open(standalone);
+  const other = await open(standalone, { prefix: `r${prefixes - 1}` });
+  await other.write(scrapes([1, 2, 3_601, 3_602]));
+  expect(await valuesOf(store, "m_1")).toEqual([1, 2, 3_601, 3_602]);
+  const reads = vi.spyOn(store.servers!, "read");
+  expect(await valuesOf(store, "m_2")).toEqual([1, 2, 3_601, 3_602]);
+  const ofHost = reads.mock.calls.flatMap(([[batch]], i) =>
+    Buffer.from(batch!.commands).includes("{h}") ? i : [],
+  );
+  expect(await Promise.all(ofHost.map((i) => reads.mock.results[i]!.value))).toMatchObject([
+    [{ replies: [0] }],
+  ]);
+  // The first bucket has as many fields afterwards as before.
+  await other.pack(start + blockMs);
+  await other.write(scrapes([3, 4]));
+  expect(await valuesOf(store, "m_1")).toEqual([1, 2, 3, 4, 3_601, 3_602]);
 });
 
 it("finds another broker's new series with a selector that it has used before (R20)", async () => {

@@ -14,6 +14,8 @@ export interface Question {
 export interface AskOptions {
   /** Whether the replies may be views of a receive buffer, because the caller copies what it keeps. */
   readonly isTransient?: boolean;
+  /** Whether a command with several keys fails at once while its slot migrates. */
+  readonly returnsTryAgain?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -52,7 +54,7 @@ export async function ask(
 export async function askEach(
   servers: ReadServers,
   questions: readonly Question[],
-  { isTransient = false, signal }: AskOptions = {},
+  { isTransient = false, returnsTryAgain = false, signal }: AskOptions = {},
 ): Promise<readonly Answer[]> {
   signal?.throwIfAborted();
   // A batch is sent on the link of its first slot, and each request must use its own link (R15).
@@ -81,6 +83,7 @@ export async function askEach(
         count,
         commands: bytes.subarray(begin, end),
         isTransient,
+        returnsTryAgain,
       }),
     ),
     signal && { signal },

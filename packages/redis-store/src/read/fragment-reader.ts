@@ -4,7 +4,8 @@ import type { Reply } from "../wire/reply.ts";
 import { bytesOf, integerOf } from "./ask.ts";
 import type { HostLink } from "./host-link.ts";
 
-type FragmentName = Pick<Fragment, "timestampMs" | "idHigh" | "idLow">;
+/** What identifies a fragment of a host. */
+export type FragmentName = Pick<Fragment, "timestampMs" | "idHigh" | "idLow">;
 
 /** The location, timestamp and id of a stored fragment. */
 export interface FragmentPlace extends FragmentName {

@@ -49,12 +49,22 @@ export async function readIndex(link: HostLink, host: HostBuckets, range: TimeRa
   const unpacked = bytesOf(replies[1]).map(integerOf);
   if (days.length === 0) return { buckets, unpacked, listing: undefined };
   const packed = packedOf(days, replies.slice(2 + newest.length));
-  for (const start of buckets) {
-    const block = host.blockOf(start);
-    if (!newest.includes(start) && (unpacked.includes(block) || !isPacked(packed, block)))
-      return { buckets, unpacked, listing: undefined };
-  }
+  if (unlistedBuckets({ buckets, unpacked }, packed, newest, host).length > 0)
+    return { buckets, unpacked, listing: undefined };
   return { buckets, unpacked, listing: { fragments: fragmentsOf(newest, replies.slice(2), range), packed } };
+}
+
+/** Returns the buckets that may have fragments, except those that have been listed. */
+export function unlistedBuckets(
+  { buckets, unpacked }: Omit<HostIndex, "listing">,
+  packed: PackedList,
+  listed: readonly number[],
+  host: HostBuckets,
+): number[] {
+  return buckets.filter((start) => {
+    const block = host.blockOf(start);
+    return !listed.includes(start) && (unpacked.includes(block) || !isPacked(packed, block));
+  });
 }
 
 /** Lists a window, and skips the buckets of packed blocks. @throws {StoreError} STORE_UNAVAILABLE */

@@ -9,17 +9,20 @@ import {
 import { HostBuckets } from "../keys/host-buckets.ts";
 import { fetchChunks } from "./chunk-reader.ts";
 import { cutColumns } from "./cut-columns.ts";
+import { FragmentReuse } from "./decoded-fragments.ts";
 import { HostLink } from "./host-link.ts";
 import { type Listing, listUnpacked, listWindow, readIndex } from "./host-listing.ts";
 import { listPacked, packedIn } from "./packed-list.ts";
 import { fetchPages } from "./page-reader.ts";
-import type { ReadCaches } from "./read-caches.ts";
+import type { UsableCaches } from "./read-caches.ts";
+import { ReplicaView } from "./replica-view.ts";
 import { fetchExcerpts } from "./segment-reader.ts";
 import { type DecodedSlice, type FetchedSlice, SliceDecoder } from "./slice-decoder.ts";
 import { type SlicePlan, slicesOf, windowsOf } from "./slices.ts";
 import { stableRead } from "./stable-read.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 import { fetchUnpacked } from "./unpacked-reader.ts";
+import { readVersionedIndex } from "./versioned-listing.ts";
 import { MatchingSeries, type WantedSeries } from "./wanted-series.ts";
 
 /** The read of one host. */
@@ -28,7 +31,7 @@ interface HostRead {
   readonly wanted: WantedSeries;
   readonly decoder: SliceDecoder;
   /** The caches that the read may use and fill. */
-  readonly caches?: Partial<Pick<ReadCaches, "rows" | "pages">>;
+  readonly caches?: UsableCaches;
 }
 
 /** The largest absolute timestamp that a `Date` can hold, in milliseconds. */
@@ -75,7 +78,11 @@ export async function* readSlices(read: HostRead, asked: TimeRange): AsyncGenera
   if (!(startMs <= endMs)) return;
   const host = new HostBuckets(link.hostId, 1);
   const incarnation = link.servers.incarnation(link.slot, "read");
-  const index = await readIndex(link, host, { startMs, endMs });
+  // Scripts are not loaded into replicas.
+  const listings = link.servers instanceof ReplicaView ? undefined : read.caches?.listings;
+  const index = await (listings
+    ? readVersionedIndex(link, host, { startMs, endMs }, listings)
+    : readIndex(link, host, { startMs, endMs }));
   for (const window of windowsOf(index.buckets, host)) {
     const { blocks } = window;
     const range = {
@@ -109,9 +116,13 @@ export async function fetchSlice(
   listing: Listing,
 ): Promise<FetchedSlice | undefined> {
   const missing: string[] = [];
+  const reuse =
+    caches?.decoded && wanted.key !== undefined && listing.fragments.length > 0
+      ? new FragmentReuse(caches.decoded, wanted.key, listing.fragments, range)
+      : undefined;
   const { runs: unpacked, isComplete } = await fetchUnpacked(
     link,
-    listing.fragments,
+    reuse?.rest ?? listing.fragments,
     wanted,
     missing,
     caches?.rows,
@@ -125,7 +136,8 @@ export async function fetchSlice(
   const excerpts =
     cache !== undefined || segments.length === 0 ? [] : await fetchExcerpts(link, segments, wanted, missing);
   if (pages === undefined || excerpts === undefined) return undefined;
-  if (packed.chunks.length === 0) return { unpacked, pages, excerpts, chunks: [], missing };
+  if (packed.chunks.length === 0)
+    return { unpacked, isComplete, reuse, pages, excerpts, chunks: [], missing };
   await link.mayFetchAll();
   const chunks = await fetchChunks(link, packed.chunks, {
     range,
@@ -133,5 +145,5 @@ export async function fetchSlice(
     onDamage: ({ blockStartMs }, { message }) =>
       missing.push(`a chunk of the block at ${blockStartMs}: ${message}`),
   });
-  return chunks && { unpacked, pages, excerpts, chunks, missing };
+  return chunks && { unpacked, isComplete, reuse, pages, excerpts, chunks, missing };
 }

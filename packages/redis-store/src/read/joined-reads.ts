@@ -42,7 +42,12 @@ export class JoinedReads {
     this.#group = [];
     const signal = this.#signal;
     try {
-      const answers = await askEach(this.#servers, group, { signal, isTransient: true });
+      // Only the script that lists a host has several keys, and its caller can do without it.
+      const answers = await askEach(this.#servers, group, {
+        signal,
+        isTransient: true,
+        returnsTryAgain: true,
+      });
       signal?.throwIfAborted();
       for (const [i, { replies, error }] of answers.entries()) {
         if (error === undefined) group[i]!.resolve(replies);

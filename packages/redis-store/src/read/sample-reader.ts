@@ -16,7 +16,7 @@ import { HostLink } from "./host-link.ts";
 import { readHost, readSlices } from "./host-reader.ts";
 import { JoinedReads } from "./joined-reads.ts";
 import { listAhead } from "./listed-ahead.ts";
-import type { ReadCaches } from "./read-caches.ts";
+import type { ReadCaches, UsableCaches } from "./read-caches.ts";
 import { ReplicaView } from "./replica-view.ts";
 import { SeriesAllowance } from "./series-allowance.ts";
 import { SharedReads } from "./shared-reads.ts";
@@ -38,7 +38,7 @@ interface Selection {
   readonly selector: SampleSelector;
   readonly primaries: JoinedReads;
   readonly decoder: SliceDecoder;
-  readonly caches: Partial<Pick<ReadCaches, "rows" | "pages">>;
+  readonly caches: UsableCaches;
 }
 
 /** The number of hosts that are read concurrently. */
@@ -90,7 +90,10 @@ export class SampleReader {
     const hours = (range.endMs - range.startMs) / blockMs + cachedPage.extraHours;
     const selection = {
       // A larger selection would evict its own pages before it is repeated, and those of all others.
-      caches: ahead.series * hours * cachedPage.bytes <= caches.bytesMax / 2 ? caches : { rows: caches.rows },
+      caches:
+        ahead.series * hours * cachedPage.bytes <= caches.bytesMax / 2
+          ? caches
+          : { rows: caches.rows, listings: caches.listings },
       selector,
       primaries: new JoinedReads(this.#deps.servers, signal),
       decoder: new SliceDecoder(signal),

@@ -4,6 +4,8 @@ import { Slabs } from "@mon/store/driver";
 import { type JoinedSamples, PartJoiner, samplesOfColumn } from "../segments/part-joiner.ts";
 import type { FoundChunk } from "./chunk-reader.ts";
 import { firstFrom } from "./cut-columns.ts";
+import type { FragmentReuse } from "./decoded-fragments.ts";
+import type { FragmentName } from "./fragment-reader.ts";
 import type { SegmentPages } from "./read-caches.ts";
 import { addPages, type SegmentExcerpt } from "./segment-reader.ts";
 import type { SlicePlan } from "./slices.ts";
@@ -13,6 +15,10 @@ import type { Slot, WantedSeries } from "./wanted-series.ts";
 /** The data that was fetched from Redis for a slice. */
 export interface FetchedSlice {
   readonly unpacked: readonly FetchedRun[];
+  /** Whether every fragment that was asked for still existed. */
+  readonly isComplete: boolean;
+  /** Has the samples of the fragments that did not have to be fetched. */
+  readonly reuse: FragmentReuse<FragmentName> | undefined;
   /** Segments are in `pages` if they were read through the cache, and otherwise in `excerpts`. */
   readonly pages: readonly SegmentPages[];
   readonly excerpts: readonly SegmentExcerpt[];
@@ -66,9 +72,10 @@ export class SliceDecoder {
     for (const segment of fetched.pages) addCachedPages(segment, slice.blocks, wanted.sorted!);
     for (const excerpt of excerpts) addPages(excerpt, slice.blocks, missing);
     for (const run of unpacked) if (run.picks !== undefined) addValues(run, run.picks, missing, this.#slabs);
-    if (chunks.length > 0) await this.#addChunks(slice, fetched, wanted);
     const hasWhole = unpacked.some(({ picks }) => picks === undefined);
     let conflicts = hasWhole ? await this.#addWhole(fetched, wanted) : 0;
+    fetched.reuse?.complete(wanted.slots, fetched.isComplete && conflicts + missing.length === 0);
+    if (chunks.length > 0) await this.#addChunks(slice, fetched, wanted);
     const runs: DecodedRun[] = [];
     this.#cut = undefined;
     for (const slot of wanted.slots) {

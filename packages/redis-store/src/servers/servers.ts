@@ -23,6 +23,8 @@ export interface SlotBatch {
   readonly copies?: number;
   /** Set when the caller copies what it keeps of the replies. They may then be views of a receive buffer, which saves an allocation each. */
   readonly isTransient?: boolean;
+  /** Set when the caller has an alternative to waiting for a migration. TRYAGAIN is then returned as the command's reply. */
+  readonly returnsTryAgain?: boolean;
 }
 
 /** The result of a batch that was executed. */
