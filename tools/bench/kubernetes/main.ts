@@ -8,6 +8,7 @@ import { root } from "../../setup.mjs";
 import { startServer } from "../busy/servers.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { integerOption, UsageError } from "../options.ts";
+import { redisContender, startRedisIn } from "../queries/fleet/redis.ts";
 import { describePrometheus, startMon } from "../queries/servers.ts";
 import { describeVictoriaMetrics } from "../victoria-metrics.ts";
 import { measure, type Rule, type Run } from "./measure.ts";
@@ -26,12 +27,14 @@ usage: npm run bench -- kubernetes [options]
   --churn <n>            the percentage of the pods that is replaced each hour (default 10)
   --hours <n>            the history, and the range of the queries (default 3)
   --live-minutes <n>     the single scrapes that follow the history (default 8)
+  --ended <n>            earlier generations of all pods, of which one scrape each is loaded first (default 0)
+  --store <kind>         where mon keeps the data: level, or redis on a server of its own (default level)
   --rounds <n>           times that each query is asked, of which the first is shown on its own (default 4)
   --peer <name>          victoria-metrics, or prometheus, with which the results are compared too (default victoria-metrics)
   --peer-version <text>  the version to report, for a peer that is not from Debian's package
   --rules <file>         a JSON list of { "name", "expr" } (default ${defaultRules}, if it exists)
   --set <key=value>      a setting of the broker; may be repeated
-  --write                also writes docs/benchmarks/kubernetes.md, or kubernetes-prometheus.md
+  --write                also writes docs/benchmarks/kubernetes.md, kubernetes-redis.md or kubernetes-prometheus.md
   --help                 shows this
 
 examples: npm run bench -- kubernetes --nodes 3 --hours 1
@@ -48,6 +51,8 @@ const options = {
   churn: { type: "string", default: "10" },
   hours: { type: "string", default: "3" },
   "live-minutes": { type: "string", default: "8" },
+  ended: { type: "string", default: "0" },
+  store: { type: "string", default: "level" },
   rounds: { type: "string", default: "4" },
   peer: { type: "string", default: "victoria-metrics" },
   "peer-version": { type: "string" },
@@ -62,7 +67,9 @@ if (values.help) console.log(help);
 else await main();
 
 async function main(): Promise<void> {
-  const { peer, set = [] } = values;
+  const { peer, store, set = [] } = values;
+  if (store !== "level" && store !== "redis")
+    throw new UsageError(`--store: expected level or redis, got ${store}`);
   if (peer !== "victoria-metrics" && peer !== "prometheus")
     throw new UsageError(`--peer: expected victoria-metrics or prometheus, got ${peer}`);
   const isPrometheus = peer === "prometheus";
@@ -72,10 +79,13 @@ async function main(): Promise<void> {
     churnPercent: integerOption("churn", values.churn, 0),
     hours: integerOption("hours", values.hours, 1),
     liveMinutes: integerOption("live-minutes", values["live-minutes"], 0),
+    endedGenerations: integerOption("ended", values.ended, 0),
     rounds: integerOption("rounds", values.rounds, 2),
     rules: readRules(),
     comparesResults: isPrometheus,
   };
+  if (values.ended !== "0" && run.churnPercent === 0)
+    throw new UsageError("--ended: expected a --churn above 0 with it");
   const found = isPrometheus ? await describePrometheus() : describeVictoriaMetrics();
   const version = values["peer-version"] === undefined ? found : `${peer} ${values["peer-version"]}`;
   const machine = describeMachine([version]);
@@ -84,8 +94,12 @@ async function main(): Promise<void> {
   await using temp = await TempDirectory.create();
   await using other = await startServer(peer, path.join(temp.path, peer), []);
   const settings = ["query.cacheBytesMax=0", "alerts.starterRules=false", ...set];
-  await using mon = await startMon(path.join(temp.path, "mon"), settings);
-  const results = await measure(run, [mon, other], console.error);
+  const folder = path.join(temp.path, "mon");
+  await using redis = store === "redis" ? await startRedisIn(folder) : undefined;
+  const onRedis = redis && redisContender(folder, redis, settings);
+  await using mon = await (onRedis?.start() ?? startMon(folder, settings));
+  const measured = await measure(run, [mon, other], console.error);
+  const results = { ...measured, redisMemory: await onRedis?.redisMemory?.() };
   if (results.problems.length > 0) process.exitCode = 1;
 
   const tables = renderKubernetes(run, results, isPrometheus ? "Prometheus" : "VictoriaMetrics");
@@ -97,7 +111,10 @@ async function main(): Promise<void> {
     .map((word) => (values.rules === undefined ? word : word.replace(values.rules, "FILE")))
     .join(" ");
   fs.writeFileSync(
-    path.join(root, `docs/benchmarks/kubernetes${isPrometheus ? "-prometheus" : ""}.md`),
+    path.join(
+      root,
+      `docs/benchmarks/kubernetes${redis ? "-redis" : ""}${isPrometheus ? "-prometheus" : ""}.md`,
+    ),
     `# A Kubernetes cluster\n\nWritten by \`${command}\`.\n\n${page}\n`,
   );
 }

@@ -3,11 +3,12 @@ import { cpuSeconds, memoryBytes } from "../cpu-time.ts";
 import { percentile } from "../percentile.ts";
 import { differenceOf, valuesOfResponse } from "../queries/fleet/answers.ts";
 import { pathOf } from "../queries/fleet/questions.ts";
-import { get, urlOf } from "../queries/fleet/run.ts";
+import { get, type RedisMemory, urlOf } from "../queries/fleet/run.ts";
 import type { QueryServer } from "../queries/servers.ts";
-import { type Cluster, scrapesPerHour, targetsOf } from "./cluster.ts";
+import { type Cluster, scrapesPerHour, type Target, targetsOf } from "./cluster.ts";
 import { pathAt, queries } from "./queries.ts";
 import { historyRequests, liveRequests, sendToAll } from "./requests.ts";
+import { forever } from "./series-group.ts";
 import { intervalMs } from "./values.ts";
 
 export interface Rule {
@@ -18,6 +19,8 @@ export interface Rule {
 export interface Run extends Cluster {
   readonly hours: number;
   readonly liveMinutes: number;
+  /** How often all pods were replaced before the history. Default 0. */
+  readonly endedGenerations?: number;
   /** At least 2. The first round is reported on its own. */
   readonly rounds: number;
   readonly rules: readonly Rule[] | undefined;
@@ -38,6 +41,10 @@ export interface QueryCost {
 
 export interface Results {
   readonly liveSeries: number;
+  /** The series of the earlier generations of pods. */
+  readonly endedSeries: number;
+  /** Present if mon keeps its data in Redis. */
+  readonly redisMemory?: RedisMemory | undefined;
   readonly samples: number;
   readonly historyCpuSeconds: Pair;
   readonly loadCpuSeconds: Pair;
@@ -65,16 +72,24 @@ export async function measure(
   servers: Pair<QueryServer>,
   progress: (text: string) => void,
 ): Promise<Results> {
-  const usedCpu = (): Pair => both(servers, ({ pid }) => cpuSeconds(pid));
-  const peakBytes = (): Pair => both(servers, ({ pid }) => memoryBytes(pid, "VmHWM"));
+  const usedCpu = (): Pair => both(servers, (server) => sumOf(server, cpuSeconds));
+  const peakBytes = (): Pair => both(servers, (server) => sumOf(server, (pid) => memoryBytes(pid, "VmHWM")));
   // The live scrapes are in the past too, so that they can be sent at full speed.
   const end = Math.floor(Date.now() / intervalMs) - 2;
   const live = { first: end - (run.liveMinutes * scrapesPerHour) / 60, end };
   const history = { first: live.first - run.hours * scrapesPerHour, end: live.first };
   const targets = targetsOf(run);
   const urls = servers.map(urlOf);
+  let samples = 0;
+  let endedSeries = 0;
+  for (let generation = run.endedGenerations ?? 0; generation > 0; generation--) {
+    progress(`loading ended pods: ${generation} generations are left`);
+    const first = history.first - generation * Math.ceil((100 * scrapesPerHour) / run.churnPercent);
+    samples += await sendToAll(urls, historyRequests(targets, { first, end: first + 1 }));
+    endedSeries += endingIn(targets, first);
+  }
   progress("loading the history");
-  let samples = await sendToAll(urls, historyRequests(targets, history));
+  samples += await sendToAll(urls, historyRequests(targets, history));
   const historyCpuSeconds = usedCpu();
   progress("sending the live scrapes");
   samples += await sendToAll(urls, liveRequests(targets, live));
@@ -84,6 +99,7 @@ export async function measure(
   await delay(settleMs);
   const loaded = {
     liveSeries,
+    endedSeries,
     samples,
     historyCpuSeconds,
     loadCpuSeconds: usedCpu(),
@@ -129,11 +145,23 @@ export async function measure(
   return { ...loaded, queries: costs, rulesCpuSeconds, peakBytes: peakBytes(), problems: [...problems] };
 }
 
+/** Counts the series of a scrape that do not last for ever. */
+function endingIn(targets: readonly Target[], scrape: number): number {
+  return targets
+    .flatMap(({ seriesIn }) => seriesIn({ first: scrape, end: scrape + 1 }))
+    .filter(({ lifetime }) => lifetime.end > scrape && lifetime.end !== forever.end).length;
+}
+
+/** Adds up a figure of all processes of a server. */
+function sumOf({ pid, otherPids = [] }: QueryServer, figureOf: (pid: number) => number): number {
+  return [pid, ...otherPids].reduce((sum, one) => sum + figureOf(one), 0);
+}
+
 async function ask(server: QueryServer, path: string): Promise<Reply> {
-  const cpuBefore = cpuSeconds(server.pid);
+  const cpuBefore = sumOf(server, cpuSeconds);
   const startMs = performance.now();
   const body = await get(urlOf(server) + path).catch((error: Error) => error);
-  return { ms: performance.now() - startMs, cpuSeconds: cpuSeconds(server.pid) - cpuBefore, body };
+  return { ms: performance.now() - startMs, cpuSeconds: sumOf(server, cpuSeconds) - cpuBefore, body };
 }
 
 /** Describes what is wrong with two responses to one request, if anything. */

@@ -6,7 +6,7 @@ import { broadQueryName } from "./queries.ts";
 import { intervalMs } from "./values.ts";
 
 export function renderKubernetes(run: Run, results: Results, peer: string): string {
-  const { liveSeries, samples, queries, problems } = results;
+  const { liveSeries, samples, queries, problems, endedSeries, redisMemory } = results;
   const costRows = queries.map(({ name, firstMs, medianMs, cpuSeconds }) => [
     name,
     firstMs.map(whole).join(" / "),
@@ -20,7 +20,15 @@ export function renderKubernetes(run: Run, results: Results, peer: string): stri
 node_exporters, kube-state-metrics, three API servers and the pods expose ${whole(liveSeries)} live series, which are scraped every ${intervalMs / 1_000} s.
 Both servers get the same ${whole(samples)} samples by remote write at the same time: ${run.hours} h of history in blocks, and then ${run.liveMinutes} min of single
 scrapes at full speed. They have their default limits and no cache of results, and mon's starter rules are off.`,
+    ...(endedSeries > 0
+      ? [`Before that, each server gets one sample of ${whole(endedSeries)} series of pods that have ended.`]
+      : []),
     markdownTable(["", "mon", peer, "ratio"], summaryOf(run, results)),
+    ...(redisMemory === undefined
+      ? []
+      : [
+          `The costs of mon include those of Redis, which holds ${whole(redisMemory.usedBytes / 2 ** 20)} MiB in the end, and held ${whole(redisMemory.peakBytes / 2 ** 20)} MiB at its peak.`,
+        ]),
     `The queries begin a few seconds after loading, without a restart or a wait for background work. The mean and the worst leave out
 "${broadQueryName}". ${run.rules ? "Each rule expression is evaluated once, after the queries, and the last peak includes them." : "The rule expressions were not measured, because their file was missing."}`,
     "## Each query",

@@ -34,6 +34,7 @@ it("the mean and the worst leave out the broad query, and missing rules have no 
     { ...cluster, hours: 1, liveMinutes: 1, rounds: 2, rules: undefined, comparesResults: false },
     {
       liveSeries: 1,
+      endedSeries: 0,
       samples: 1,
       historyCpuSeconds: pair,
       loadCpuSeconds: pair,
