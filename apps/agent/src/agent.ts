@@ -20,6 +20,9 @@ const onceTimeoutMs = 15_000;
 /** CPU utilisation is computed from two readings. This is the time between them before the first report. */
 const firstReadingMs = 500;
 
+/** How long a stopping agent tries to tell a broker that it stops. This allows for a failover. */
+const announceStopMs = 2_000;
+
 export interface AgentDeps {
   readonly client: MonClient;
   /** With a data directory, reports reach the client through this, and stopping it stops the client. */
@@ -64,6 +67,7 @@ export async function readMachine(collection: Collection, hostId: string): Promi
 export class Agent {
   readonly #deps: AgentDeps;
   readonly #limiter = new LogLimiter();
+  #isRegistered = false;
 
   constructor(deps: AgentDeps) {
     this.#deps = deps;
@@ -87,6 +91,7 @@ export class Agent {
     });
     await scraping;
     clearInterval(summary);
+    if (this.#isRegistered) await client.announceStop(announceStopMs);
     await (buffer ?? client).stop();
     log.info({ ledger: client.ledger }, "stopped");
   }
@@ -145,6 +150,7 @@ export class Agent {
     };
     client.register({ hostId, agentName: "mon-agent", agentVersion: version, metadata }, { signal }).then(
       ({ brokerId, brokerVersion, clusterId }) => {
+        this.#isRegistered = true;
         if (identityServer !== undefined) identityServer.clusterId = clusterId;
         log.info({ brokerId, brokerVersion, clusterId }, "registered");
       },

@@ -21,6 +21,7 @@ function running() {
   const client = {
     on() {},
     start() {},
+    announceStop: async () => {},
     stop: async () => {},
     register: async () => ({}),
     ledger: {},

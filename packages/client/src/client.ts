@@ -60,6 +60,8 @@ export interface MonClientEvents {
 /** The longest time between two checks of the client's placement, in milliseconds. */
 const followMsMax = 3_600_000;
 
+const leaveRetryMs = 250;
+
 /** Collaborators that a test may replace. */
 export interface ClientDeps {
   readonly clock?: Clock;
@@ -301,6 +303,21 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   }
 
   /**
+   * Tells a broker that the agents of the registered hosts stop gracefully, and ends their heartbeats. It gives up after the timeout.
+   *
+   * @internal
+   */
+  async announceStop(timeoutMs: number): Promise<void> {
+    const ended = new AbortController();
+    const attempts = async (): Promise<void> => {
+      while (!ended.signal.aborted && !(await this.#presence.leave()))
+        await this.#pause(leaveRetryMs, ended.signal);
+    };
+    await Promise.race([attempts(), this.#pause(timeoutMs, ended.signal)]);
+    ended.abort();
+  }
+
+  /**
    * Accepts no more reports, waits up to `stopTimeoutMs` for the outcomes of those in the buffer, drops the rest and closes the
    * connection. Never rejects; safe in every state, and a second call waits for the first.
    */
@@ -429,10 +446,10 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     return {
       register: ({ hostId, agentName, agentVersion, metadata }) =>
         calls.register({ hostId, agentName, agentVersion, metadata: { ...metadata } }, options),
-      heartbeat: (hostId) => {
+      heartbeat: (hostId, isLast = false) => {
         const senderTimeMs = BigInt(Math.round(this.#clock.now()));
         const reportsDropped = BigInt(this.ledger.reports.dropped);
-        return calls.heartbeat({ hostId, senderTimeMs, reportsDropped }, options);
+        return calls.heartbeat({ hostId, senderTimeMs, reportsDropped, isLast }, options);
       },
     };
   }

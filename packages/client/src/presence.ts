@@ -16,7 +16,7 @@ export interface Registration {
 /** The requests that the client can send to the broker that it is connected to. */
 export interface PresenceCalls {
   register(registration: Registration): Promise<RegisterResponse>;
-  heartbeat(hostId: string): Promise<HeartbeatResponse>;
+  heartbeat(hostId: string, isLast?: boolean): Promise<HeartbeatResponse>;
 }
 
 /** The maximum number of hosts that one client can register. */
@@ -72,7 +72,8 @@ export class Presence {
     const host = this.#hosts.get(hostId);
     if (calls === undefined || host === undefined) return undefined;
     const response = await calls.register(host.registration);
-    if (calls === this.#calls) this.#beat(host, calls, response.heartbeatIntervalMs);
+    if (calls === this.#calls && this.#hosts.has(hostId))
+      this.#beat(host, calls, response.heartbeatIntervalMs);
     return response;
   }
 
@@ -85,6 +86,19 @@ export class Presence {
         () => {}, // The next connection registers again; the report stream surfaces errors of this one.
       );
     }
+  }
+
+  /** Sends the last heartbeat of each host. Once a broker has it, the host is removed. It never rejects. @returns whether none is left */
+  async leave(): Promise<boolean> {
+    const calls = this.#calls;
+    const leave = async ([hostId, host]: [string, Host]): Promise<void> => {
+      if (calls === undefined) return;
+      host.timer?.clear();
+      await calls.heartbeat(hostId, true);
+      this.#hosts.delete(hostId);
+    };
+    await Promise.allSettled([...this.#hosts].map(leave));
+    return this.#hosts.size === 0;
   }
 
   /** The broker is disconnected: heartbeats pause. */

@@ -97,6 +97,7 @@ function createMonitorHandlers(context: Context, { time, health, ingestion, host
     ring: cluster && (() => cluster.reportRing),
     clusterId: cluster && (() => cluster.state.clusterId),
     registered: (hostId, agentVersion) => hosts.node.watch.registered(hostId, agentVersion),
+    agentStopped: (hostId, nowMs) => hosts.node.watch.agentStopped(hostId, nowMs),
     get messageBytesMax() {
       return inForce.config.limits.messageBytesMax;
     },

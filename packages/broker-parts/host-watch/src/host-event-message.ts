@@ -31,6 +31,8 @@ export function eventMessage(event: HostEvent): MessageInitShape<typeof wire.Hos
       return { key, word: { case: "sighting", value: sightingMessage(event.sighting) } };
     case "heartbeat":
       return { key, word: { case: "heartbeatMs", value: BigInt(event.atMs) } };
+    case "agentStopped":
+      return { key, word: { case: "agentStoppedMs", value: BigInt(event.atMs) } };
     case "report":
       return { key, word: { case: "reported", value: reportMessage(event.report) } };
     case "unseen":
@@ -68,6 +70,8 @@ export function eventOf({ key, word }: wire.HostWord, aheadMs = 0): HostEvent | 
     }
     case "heartbeatMs":
       return { key, is: "heartbeat", atMs: Number(word.value) + aheadMs };
+    case "agentStoppedMs":
+      return { key, is: "agentStopped", atMs: Number(word.value) + aheadMs };
     case "reported":
       return { key, is: "report", report: reportOf(word.value, aheadMs) };
     case "unseen": {

@@ -12,6 +12,8 @@ import type {
 export type HostEvent = { readonly key: string } & (
   | { readonly is: "sighting"; readonly sighting: HostSighting }
   | { readonly is: "heartbeat"; readonly atMs: number }
+  /** The host's agent has stopped gracefully. */
+  | { readonly is: "agentStopped"; readonly atMs: number }
   /** A report arrived; its time is in milliseconds since the Unix epoch. */
   | { readonly is: "report"; readonly report: HeardReport }
   /** A source no longer names the host. */
@@ -59,6 +61,8 @@ function isApplied(
   switch (event.is) {
     case "heartbeat":
       return monitor.heartbeat(key, event.atMs);
+    case "agentStopped":
+      return monitor.agentStopped(key, event.atMs);
     case "report":
       return monitor.reported(key, event.report);
     case "unseen":

@@ -89,6 +89,7 @@ export class HostNode {
       nodeId,
       cluster,
       store,
+      source,
       config: config.hosts,
       addresses,
       agents,

@@ -21,6 +21,7 @@ import {
 } from "@mon/hostmgr/hosts";
 import { type LoopLag, watchLoopLag } from "@mon/hostmgr-node";
 import { HostPeerService } from "@mon/proto";
+import type { QuerySource } from "@mon/query";
 import { peerMessageBytesMax } from "@mon/rpc";
 import { type MemberGate, servePeers } from "@mon/rpc/internal";
 import { type Logger, pause, Recurring } from "@mon/runtime";
@@ -43,6 +44,7 @@ import type { HostSilence } from "./host-silence.ts";
 import { ListedHosts } from "./listed-hosts.ts";
 import { ReportListener, type Shown } from "./report-listener.ts";
 import { isRequestedChange, replicateChange } from "./requested-changes.ts";
+import { Retirements } from "./retirement/retirements.ts";
 import { RhythmFile } from "./rhythm-file.ts";
 import { heardHostsMax, watchedHostsMax } from "./watched-hosts-max.ts";
 
@@ -64,6 +66,8 @@ export interface HostWatchDeps extends Pick<HostMonitorDeps, "isUnscraped"> {
   readonly rhythmFile: string | undefined;
   /** The store, which lists the hosts that reported before this broker started. */
   readonly store: Pick<MetricStore, "hosts">;
+  /** The samples, which show whether the targets of a node were removed. Without it, no host retires for that reason. */
+  readonly source?: QuerySource | undefined;
   /** The file that lists hosts, the checks, and the addresses that checks may connect to. */
   readonly config: Pick<
     BrokerConfig["hosts"],
@@ -120,6 +124,7 @@ export class HostWatch {
   #heartbeatMs: number;
   readonly #listed: ListedHosts | undefined;
   readonly #rhythms: RhythmFile | undefined;
+  readonly #retirements: Retirements | undefined;
   #lag: LoopLag | undefined;
   readonly #listener: ReportListener;
   #silence: { readonly atMs: number; readonly found: HostSilence } | undefined;
@@ -155,6 +160,8 @@ export class HostWatch {
       deps.rhythmFile === undefined
         ? undefined
         : new RhythmFile({ file: deps.rhythmFile, rhythms: () => this.#monitor.rhythms(), now, logger });
+    this.#retirements =
+      deps.source && new Retirements({ monitor: () => this.#monitor, source: deps.source, now, logger });
     this.#monitor = new HostMonitor(
       {
         clock,
@@ -170,6 +177,7 @@ export class HostWatch {
         loopLagMs: () => this.#lag?.read() ?? 0,
         canHear: deps.isReady,
         isUnscraped: deps.isUnscraped,
+        mayRetire: (host) => this.#retirements?.mayRetire(host) ?? false,
         peers: () => this.#peers?.counts ?? { all: 0, reachable: 0 },
         handOver: (to, key, handover) => {
           if (!this.#substituted.includes(to)) this.#owners.enqueue({ key, is: "handover", handover });
@@ -178,7 +186,7 @@ export class HostWatch {
       {
         registry: { heartbeatMs, hostsMax: watchedHostsMax() },
         silence: {
-          localHosts: [hostname()],
+          localHosts: [hostname(), nodeId],
           shortLivedMs: config.shortLivedMs,
           ...(config.doubtTimeoutMs !== undefined && { doubtTimeoutMs: config.doubtTimeoutMs }),
           newsDelayMs: cluster === undefined ? 0 : newsDelayMs,
@@ -394,12 +402,14 @@ export class HostWatch {
     this.#logging = this.#log();
     await this.#listed?.start();
     this.#owners.start();
+    this.#retirements?.start();
   }
 
   /** Cancels running checks and requests. Idempotent, and safe before the start. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#polling.stop();
+    await this.#retirements?.stop();
     await this.#listed?.stop();
     await this.#owners.stop();
     await this.#monitor.stop();
@@ -432,6 +442,11 @@ export class HostWatch {
 
   heartbeat(hostId: string, atMs: number): void {
     this.#owners.post({ key: hostId, is: "heartbeat", atMs });
+  }
+
+  /** Records that a host's agent has stopped gracefully. */
+  agentStopped(hostId: string, atMs: number): void {
+    this.#owners.post({ key: hostId, is: "agentStopped", atMs });
   }
 
   routes(router: ConnectRouter, gate: MemberGate): void {

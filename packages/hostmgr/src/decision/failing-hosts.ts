@@ -36,12 +36,16 @@ export interface FailingHostsDeps {
   readonly checksOf: (host: Host) => readonly CheckSpec[];
   readonly opinions: SecondOpinions | undefined;
   readonly isUnscraped?: ((key: string, overdueMs: number, intervalMs: number) => boolean) | undefined;
+  readonly mayRetire?: ((host: Host) => boolean) | undefined;
 }
 
 interface HostFailure extends Failure {
   /** Whether another broker's checks can show that only the route from this broker is broken. */
   readonly needsOpinion: boolean;
 }
+
+/** For this long, an exempt host is inspected at each decision, so that its exemption ends on time. Later the sweeps suffice. */
+const closelyWatchedMs = 60_000;
 
 const doubtTexts: Readonly<Record<DoubtReason, string>> = {
   unverified: "a failed check has to run again",
@@ -59,6 +63,8 @@ export class FailingHosts {
   /** The hosts that the census counts, and those among them that are late or failing. */
   readonly #standing = new Set<string>();
   readonly #overdue = new Set<string>();
+  /** The hosts that have recently become overdue, and whose silence is explained for now. */
+  readonly #exempt = new Set<string>();
   /** The doubt about the host that has been suspect for longest. */
   #doubt: { readonly sinceMs: number; readonly reason: DoubtReason } | undefined;
 
@@ -93,7 +99,7 @@ export class FailingHosts {
    * @returns the hosts that the caller must mark as down
    */
   decide(keys: Iterable<string>, nowMs: number, isForced: boolean): ReadonlySet<string> {
-    for (const key of keys) this.#inspect(key, nowMs);
+    for (const key of [...this.#exempt, ...keys]) this.#inspect(key, nowMs);
     const view = this.#deps.condition.assess(
       { standing: this.#standing.size, overdue: this.#overdue.size, failures: this.#failures.values() },
       isForced,
@@ -111,6 +117,7 @@ export class FailingHosts {
   }
 
   forget(key: string): void {
+    this.#exempt.delete(key);
     this.#failures.delete(key);
     this.#standing.delete(key);
     this.#overdue.delete(key);
@@ -135,7 +142,10 @@ export class FailingHosts {
       this.forget(key);
       return;
     }
-    if (this.#isUnscraped(host, nowMs)) {
+    const isLate = verdict.state === "suspect" || verdict.state === "down";
+    const isExempt = this.#isUnscraped(host, nowMs) || (isLate && this.#deps.mayRetire?.(host) === true);
+    include(this.#exempt, key, isExempt && overdueMsOf(host, nowMs) < closelyWatchedMs);
+    if (isExempt) {
       this.#failures.delete(key);
       this.#overdue.delete(key);
       return;
@@ -151,12 +161,11 @@ export class FailingHosts {
 
   /** Missing reports are no evidence about a host while nothing scrapes it. */
   #isUnscraped(host: Host, nowMs: number): boolean {
-    const { key, state, sinceMs, reporting, checks } = host;
+    const { key, reporting, checks } = host;
     if (reporting === undefined || reporting.is === "regular") return false;
     if (host.agentVersion !== undefined || host.lastHeartbeatMs !== undefined) return false;
     if ([...checks.values()].some(({ status }) => status === "critical")) return false;
-    const overdueMs = state === "suspect" ? nowMs - sinceMs : 0;
-    return this.#deps.isUnscraped?.(key, overdueMs, reporting.intervalMs ?? 0) ?? false;
+    return this.#deps.isUnscraped?.(key, overdueMsOf(host, nowMs), reporting.intervalMs ?? 0) ?? false;
   }
 
   #failureOf(host: Host, reason: string): HostFailure {
@@ -180,6 +189,10 @@ export class FailingHosts {
     const needsOpinion = [...checks.values()].every(isUnanswered);
     return { ...failure, kind: "unanswered", intervalMs: spec.intervalMs, needsOpinion };
   }
+}
+
+function overdueMsOf({ state, sinceMs }: Host, nowMs: number): number {
+  return state === "suspect" ? nowMs - sinceMs : 0;
 }
 
 function include(keys: Set<string>, key: string, isIncluded: boolean): void {

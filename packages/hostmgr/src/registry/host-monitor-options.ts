@@ -45,6 +45,8 @@ export interface HostMonitorDeps {
    * agent of its own or a failing check. By default, this applies to no host.
    */
   readonly isUnscraped?: ((key: string, overdueMs: number, intervalMs: number) => boolean) | undefined;
+  /** Returns whether a late or failing host may be about to retire. It stays suspect meanwhile, so the caller must limit that time. */
+  readonly mayRetire?: ((host: Host) => boolean) | undefined;
   /** Returns a host's reporting pattern as saved before this broker restarted; see {@link HostMonitor.rhythms}. */
   readonly formerRhythm?: ((key: string) => FormerRhythm | undefined) | undefined;
   /** Called with each result of a check. Must not throw. */

@@ -38,6 +38,8 @@ const spareSilentMs = 600_000;
 const spareEveryMs = 10_000;
 /** How long a host stays flagged as mixed (several machines report under its id), in milliseconds. It is renewed halfway. */
 const mixedMs = 1_800_000;
+/** A heartbeat that arrives this soon after an agent's last one may have been sent before it, in milliseconds. */
+const overtakenMs = 1_000;
 /** The interval at which updated hosts are evaluated. */
 const tickMs = 1_000;
 /** All hosts are evaluated once in this many ticks, which finds overdue heartbeats and expired leases. */
@@ -100,7 +102,15 @@ export class HostMonitor {
     this.#condition = condition;
     this.#opinions = opinions;
     this.#failing = new FailingHosts(
-      { clock, registry, condition, checksOf, opinions, isUnscraped: deps.isUnscraped },
+      {
+        clock,
+        registry,
+        condition,
+        checksOf,
+        opinions,
+        isUnscraped: deps.isUnscraped,
+        mayRetire: deps.mayRetire,
+      },
       silence.silentHostsMin,
     );
     this.#scheduler = new CheckScheduler(
@@ -251,7 +261,24 @@ export class HostMonitor {
     this.#registry.heartbeat(key, atMs);
     this.#condition.heard(key, this.#clock.toMonotonic(atMs));
     this.#updated.add(key);
+    const stoppedMs = this.host(key)?.profile?.agentStoppedMs;
+    if (stoppedMs !== undefined && atMs > stoppedMs + overtakenMs) this.#setAgentStopped(key, undefined);
     return true;
+  }
+
+  /** Records that a host's agent has stopped gracefully. By itself, this changes no state. @returns whether this broker watches the host */
+  agentStopped(key: string, atMs: number): boolean {
+    if (!this.isMine(key)) return false;
+    this.#followClock();
+    this.#setAgentStopped(key, atMs);
+    return true;
+  }
+
+  #setAgentStopped(key: string, agentStoppedMs: number | undefined): void {
+    const profile = this.host(key)?.profile;
+    if (profile === undefined) return;
+    this.#registry.setProfile(key, { ...profile, agentStoppedMs });
+    this.#writer.touched(key);
   }
 
   /**

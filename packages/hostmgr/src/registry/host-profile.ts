@@ -85,10 +85,11 @@ export function withLabels(host: Host, labels: { readonly given?: Labels; readon
 /** The labels of a host's replicated record. The profile is left out when the record has no room for it. */
 export function recordLabelsOf({ labels, profile }: Host): Labels {
   if (profile === undefined || labels.size >= labelsMax) return labels;
-  const { kind, firstReportMs = 0, mixedUntilMs = 0, labelNames, rhythm, origin } = profile;
+  const { kind, firstReportMs = 0, mixedUntilMs = 0, labelNames, rhythm, origin, agentStoppedMs } = profile;
   // Older brokers ignore the elements after the label names.
   const { intervalMs = 0, silentAfterMs = 0 } = rhythm ?? {};
-  const later = origin ? [intervalMs, silentAfterMs, origin] : rhythm ? [intervalMs, silentAfterMs] : [];
+  const count = agentStoppedMs ? 4 : origin ? 3 : rhythm ? 2 : 0;
+  const later = [intervalMs, silentAfterMs, origin ?? "", agentStoppedMs].slice(0, count);
   const value = JSON.stringify([kind, firstReportMs, mixedUntilMs, labelNames, ...later]);
   return value.length > labelValueLengthMax ? labels : new Map(labels).set(profileLabel, value);
 }
@@ -104,7 +105,7 @@ export function splitRecordLabels(all: Labels): Pick<Host, "labels" | "profile">
 
 function parseProfile(value: string): HostProfile | undefined {
   try {
-    const [kind, firstReportMs, mixedUntilMs, labelNames, intervalMs, silentAfterMs, origin] =
+    const [kind, firstReportMs, mixedUntilMs, labelNames, intervalMs, silentAfterMs, origin, agentStoppedMs] =
       JSON.parse(value);
     if (!hostKinds.includes(kind) || !Array.isArray(labelNames)) return undefined;
     return {
@@ -113,6 +114,7 @@ function parseProfile(value: string): HostProfile | undefined {
       mixedUntilMs: Number(mixedUntilMs) || undefined,
       labelNames,
       ...((origin === "probe" || origin === "own") && { origin }),
+      ...(Number.isFinite(agentStoppedMs) && { agentStoppedMs }),
       ...([intervalMs, silentAfterMs].every((ms) => Number.isFinite(ms) && ms > 0) && {
         rhythm: { intervalMs, silentAfterMs },
       }),

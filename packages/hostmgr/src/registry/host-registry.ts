@@ -238,7 +238,13 @@ export class HostRegistry {
       lastReportMs: moved(host.lastReportMs),
       lastHeartbeatMs: moved(host.lastHeartbeatMs),
       reporting: host.reporting && { ...host.reporting, lastMs: host.reporting.lastMs + byMs },
-      profile: host.profile && { ...host.profile, firstReportMs: moved(host.profile.firstReportMs) },
+      profile: host.profile && {
+        ...host.profile,
+        firstReportMs: moved(host.profile.firstReportMs),
+        ...(host.profile.agentStoppedMs !== undefined && {
+          agentStoppedMs: host.profile.agentStoppedMs + byMs,
+        }),
+      },
       sources: mapped(host.sources, (source) => ({ ...source, seenMs: source.seenMs + byMs })),
       checks: mapped(host.checks, (check) => ({
         ...check,

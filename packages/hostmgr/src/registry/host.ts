@@ -48,6 +48,8 @@ export interface HostProfile {
   readonly mixedUntilMs: number | undefined;
   /** Roughly how often the host reports, so that its next owner knows when it is overdue. */
   readonly rhythm?: { readonly intervalMs: number; readonly silentAfterMs: number };
+  /** When its agent stopped gracefully. The next heartbeat removes this. */
+  readonly agentStoppedMs?: number | undefined;
 }
 
 /** One observation of a host by one source. */

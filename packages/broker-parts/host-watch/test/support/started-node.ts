@@ -22,9 +22,13 @@ export function configOf(...set: string[]): BrokerConfig {
 }
 
 /** Starts the host node of a standalone broker, which stops with the test. */
-export async function startedOn(file: string | undefined, set: readonly string[] = []): Promise<HostNode> {
-  const store = new MemoryStore();
-  await store.open();
+export async function startedOn(
+  file: string | undefined,
+  set: readonly string[] = [],
+  opened?: MemoryStore,
+): Promise<HostNode> {
+  const store = opened ?? new MemoryStore();
+  if (opened === undefined) await store.open();
   const node = new HostNode({
     config: configOf(...set),
     version: "0.1.0",
@@ -43,7 +47,7 @@ export async function startedOn(file: string | undefined, set: readonly string[]
   onTestFinished(async () => {
     await node.finishHistory();
     await node.stop();
-    await store.close();
+    if (opened === undefined) await store.close();
   });
   return node;
 }

@@ -66,6 +66,8 @@ export interface MonitorDeps {
   readonly ring?: (() => MessageInitShape<typeof ReportRingSchema>) | undefined;
   /** Called when a host registers, before its first heartbeat counts. */
   readonly registered?: ((hostId: string, agentVersion: string) => void) | undefined;
+  /** Called after the last heartbeat of an agent that stops gracefully. */
+  readonly agentStopped?: ((hostId: string, nowMs: number) => void) | undefined;
   readonly messageBytesMax: number;
   /** Returns the current limit of samples per message. */
   readonly samplesMax: () => number;
@@ -262,7 +264,7 @@ export class MonitorHandlers {
     });
   }
 
-  #heartbeat({ hostId, senderTimeMs, reportsDropped }: HeartbeatRequest, context: HandlerContext) {
+  #heartbeat({ hostId, senderTimeMs, reportsDropped, isLast }: HeartbeatRequest, context: HandlerContext) {
     assertHostId(hostId);
     context.values.get(connectionKey).caller?.assertHost(hostId);
     const nowMs = this.#deps.clock.now();
@@ -270,6 +272,7 @@ export class MonitorHandlers {
       clockOffsetMs: senderTimeMs === 0n ? undefined : Number(senderTimeMs) - nowMs,
       reportsDropped: Number(reportsDropped),
     });
+    if (isLast) this.#deps.agentStopped?.(hostId, nowMs);
     return create(HeartbeatResponseSchema, { brokerTimeMs: BigInt(nowMs) });
   }
 }
