@@ -6,8 +6,9 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { readManifest } from "../checks/workspace.ts";
 import { BrokerPods } from "../harness/kubernetes/broker-pods.ts";
-import { chartFolder, helm, objectOf, renderChart } from "../harness/kubernetes/chart.ts";
+import { chartFolder, helm, manifestsOf, objectOf, renderChart } from "../harness/kubernetes/chart.ts";
 import { makeSecrets, type Secrets } from "../harness/kubernetes/secrets.ts";
+import { startRecordingServer } from "../harness/recording-server.ts";
 import { TempDirectory } from "../harness/temp-directory.ts";
 import { findProgram, root } from "../setup.mjs";
 
@@ -155,6 +156,37 @@ describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {
         "response",
       );
       expect(response.resume().statusCode).toBe(200);
+    });
+
+    test.runIf(isFull)("leave no gap in scraping during a rolling update", async () => {
+      using exporter = await startRecordingServer("queue_length 7\n");
+      const targets = [`127.0.0.1:${exporter.port}`];
+      const groups = Array.from({ length: 8 }, (_, i) => ({ targets, labels: { instance: `app-${i}` } }));
+      const job = { job_name: "app", scrape_interval: "2s", static_configs: groups };
+      const config = `prometheus.config=${JSON.stringify({ scrape_configs: [job] })}`;
+      const manifests = manifestsOf(await helm("template", "mon", chartFolder, "--set-json", config));
+      await using pods = new BrokerPods(path.join(folder, "update"), manifests, secrets);
+      await pods.scale(3);
+      await pods.untilReady();
+      await using stack = new AsyncDisposableStack();
+      const startScraper = async (ordinal: number) => {
+        const scraper = pods.createScraper(ordinal);
+        stack.defer(async () => void (await scraper.stop()));
+        await scraper.start();
+        await expect.poll(() => scraper.isReady(), patience).toBe(true);
+        return scraper;
+      };
+      const scrapers = await Promise.all([0, 1].map(startScraper));
+      const updateScrapers = async (): Promise<void> => {
+        for (const ordinal of [1, 0]) {
+          await scrapers[ordinal]!.stop();
+          await startScraper(ordinal);
+        }
+      };
+      await Promise.all([updateScrapers(), pods.upgrade(manifests)]);
+      const span = "max_over_time(timestamp(up)[10m:1s]) - min_over_time(timestamp(up)[10m:1s])";
+      const query = `count(count_over_time(up[10m]) == 1 + (${span}) / 2 and time() - timestamp(up) < 5)`;
+      await expect.poll(() => pods.ask(0, "query", query, "--output=jsonl"), patience).toMatch(/"value":8\b/);
     });
 
     test.runIf(isFull)("come back after the loss of all, and on the volumes that they had", async () => {

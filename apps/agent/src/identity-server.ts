@@ -30,8 +30,8 @@ const limits = {
 const connectionsMax = 32;
 
 /**
- * An HTTP server that lets a broker's network scan find the agent. Its only route, `GET /identify`, returns the agent's identity.
- * The response is public: callers need no token.
+ * An HTTP server that lets a broker's network scan find the agent. `GET /identify` returns the agent's identity, and
+ * `GET /readyz` serves readiness probes. The responses are public: callers need no token.
  */
 export class IdentityServer {
   /** The id of the cluster that the agent reports to. It is empty until the agent has registered. */
@@ -39,11 +39,22 @@ export class IdentityServer {
   readonly #server: Server;
   readonly #address: ListenAddress;
 
-  constructor(address: ListenAddress, { version, hostId }: Identity) {
+  /** @param readinessProblem - returns why the agent is not ready, or undefined if it is */
+  constructor(
+    address: ListenAddress,
+    { version, hostId }: Identity,
+    readinessProblem: () => string | undefined = () => undefined,
+  ) {
     this.#address = address;
     this.#server = createServer(limits, (request, response) => {
       // Each connection serves one request, whose body is ignored.
       response.setHeader("connection", "close");
+      if (request.method === "GET" && request.url === "/readyz") {
+        const problem = readinessProblem();
+        response.writeHead(problem === undefined ? 200 : 503, { "content-type": "text/plain" });
+        response.end(`${problem ?? "ready"}\n`);
+        return;
+      }
       if (request.method !== "GET" || request.url !== "/identify") {
         response.writeHead(404).end();
         return;

@@ -114,7 +114,6 @@ async function run(
     process.stderr.write(`error: ${error.message}\n`);
     return exitCodes.dataDirInUse;
   }
-  const identityServer = settings.listen && new IdentityServer(settings.listen, { version, hostId });
   let connections = 0;
   client.on("connected", () => connections++);
   const scraper = createScraper?.({
@@ -123,6 +122,12 @@ async function run(
     describe: (metrics) => client.describe(metrics),
     connections: () => connections,
   });
+  const readinessProblem = (): string | undefined => {
+    if (signal.aborted) return "the agent is stopping";
+    return connections === 0 ? "the agent has not reached a broker" : scraper?.readinessProblem();
+  };
+  const identityServer =
+    settings.listen && new IdentityServer(settings.listen, { version, hostId }, readinessProblem);
   if (scraper !== undefined && isJitless)
     log.warn(
       "scraping is several times slower with Node's --jitless: remove it from NODE_OPTIONS, or install the systemd unit again",

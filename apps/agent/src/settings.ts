@@ -44,6 +44,8 @@ export interface Settings {
   readonly prometheusConfigFile: string | undefined;
   /** Agents of the same group divide their targets. If undefined, this agent scrapes all of its own. */
   readonly scrapeGroup: string | undefined;
+  /** Whether this host replaces a local address in the label `instance` of the file's targets. */
+  readonly renamesLocalhost: boolean;
   readonly task: "report" | "once" | "print";
   readonly json: boolean;
   readonly collectors: ReadonlySet<CollectorName>;
@@ -73,6 +75,7 @@ interface Flags {
   readonly scrapeConfig?: string;
   readonly prometheusConfig?: string;
   readonly scrapeGroup?: string;
+  readonly renameLocalhost?: boolean;
   readonly once?: boolean;
   readonly print?: boolean;
   readonly json?: boolean;
@@ -140,7 +143,11 @@ export function settingsFrom(
         "file that holds the agent's token; or set MON_AGENT_TOKEN to the token itself",
       ).env("MON_AGENT_TOKEN_FILE"),
     )
-    .option("--host-id <id>", "the host to report for (default: the host name)", parseName)
+    .addOption(
+      new Option("--host-id <id>", "the host to report for (default: the host name)")
+        .env("MON_AGENT_HOST_ID")
+        .argParser(parseName),
+    )
     .addOption(
       new Option("--interval <duration>", "time between two reports: 500ms, 15s, 1m")
         .argParser(parseInterval)
@@ -168,7 +175,16 @@ export function settingsFrom(
         .argParser(parseName),
     )
     .addOption(
-      new Option("--listen <host:port>", "answer scans, so that brokers find this agent (default: off)")
+      new Option(
+        "--rename-localhost",
+        "replace localhost by the host id in the label instance, so that each machine has its own series",
+      ).env("MON_AGENT_RENAME_LOCALHOST"),
+    )
+    .addOption(
+      new Option(
+        "--listen <host:port>",
+        "answer brokers' scans, and readiness probes at /readyz (default: off)",
+      )
         .env("MON_AGENT_LISTEN")
         .argParser(parseListen),
     )
@@ -219,6 +235,9 @@ export function settingsFrom(
   // Commander treats an empty variable as a value. The agent treats it as unset.
   for (const [name, value] of Object.entries(process.env))
     if (name.startsWith("MON_AGENT_") && value?.trim() === "") delete process.env[name];
+  // It also sets a switch whatever the value of its variable.
+  if (/^(false|0|no|off)$/i.test(process.env.MON_AGENT_RENAME_LOCALHOST ?? ""))
+    delete process.env.MON_AGENT_RENAME_LOCALHOST;
   try {
     command.parse([...args], { from: "user" });
     return resolve(command.opts<Flags>(), process.env.MON_AGENT_TOKEN || undefined);
@@ -276,6 +295,7 @@ function resolve(flags: Flags, token: string | undefined): Settings {
     prometheusConfigFile: flags.prometheusConfig,
     // `--once` and `--print` scrape all targets.
     scrapeGroup: task === "report" ? flags.scrapeGroup : undefined,
+    renamesLocalhost: flags.renameLocalhost ?? false,
     task,
     json: flags.json ?? false,
     collectors: chosenCollectors(flags.include, flags.exclude),

@@ -4,6 +4,7 @@ import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { sharedIdOf } from "../src/scrape/group/identity.ts";
 import { Membership } from "../src/scrape/group/membership.ts";
 import { pause } from "../src/scrape/group/pause.ts";
+import { Reachability } from "../src/scrape/group/reachability.ts";
 import { Share } from "../src/scrape/group/share.ts";
 import { SharedLoop } from "../src/scrape/group/shared-loop.ts";
 import type { Loop } from "../src/scrape/scrape-loop.ts";
@@ -17,6 +18,7 @@ interface Write {
   readonly host: string;
   readonly timestampMs: number;
   readonly isStale: boolean;
+  readonly isUp: boolean;
 }
 
 /** Three brokers and their agents. Only the clock, the network and the exporters are simulated. */
@@ -25,7 +27,11 @@ export class GroupSimulation {
   readonly brokers: GroupTable[] = [];
   /** The brokers that reach no other broker. */
   readonly isolated: Set<number> = new Set();
+  /** The brokers that drop `reach` from heartbeats, as those of 0.4.0 do. */
+  readonly older: Set<number> = new Set();
   readonly writes: Write[] = [];
+  /** The host of each trial. */
+  readonly trials: string[] = [];
 
   constructor() {
     for (const index of [0, 1, 2]) {
@@ -51,6 +57,10 @@ export class GroupSimulation {
     return this.writes.slice(length);
   }
 
+  asKnownTo<Heartbeat extends object>(broker: number, heartbeat: Heartbeat): Heartbeat {
+    return this.older.has(broker) ? { ...heartbeat, reach: undefined } : heartbeat;
+  }
+
   #tick(index: number): void {
     const table = this.brokers[index]!;
     const requestedMs = this.clock.monotonicNow();
@@ -58,7 +68,9 @@ export class GroupSimulation {
     const peers = this.brokers.filter(
       (_, i) => i !== index && !this.isolated.has(i) && !this.isolated.has(index),
     );
-    const records = peers.flatMap((peer) => peer.newerThan(table.summary()));
+    const records = peers
+      .flatMap((peer) => peer.newerThan(table.summary()))
+      .map((record) => ({ ...record, heartbeat: this.asKnownTo(index, record.heartbeat!) }));
     this.clock.setTimeout(() => table.merge(records, requestedMs), 100);
     this.clock.setTimeout(() => this.#tick(index), 1_000);
   }
@@ -69,6 +81,9 @@ export class SimulatedAgent {
   /** The broker that it is connected to. */
   broker: number | "none" | "older release";
   hostPattern = "*";
+  /** The hosts whose targets do not respond to this agent. */
+  unreachable: readonly string[] = [];
+  readonly #reachability: Reachability;
   readonly #simulation: GroupSimulation;
   readonly #name: string;
   readonly #share: Share;
@@ -82,17 +97,33 @@ export class SimulatedAgent {
     this.#simulation = simulation;
     this.#name = name;
     this.#share = new Share(() => clock.monotonicNow());
+    this.#reachability = new Reachability({
+      share: this.#share,
+      monotonicNow: () => clock.monotonicNow(),
+      intervalMsOf: () => intervalMs,
+      tryTarget: async (id) => {
+        const host = id.split(" ")[0]!;
+        const isUp = !this.unreachable.includes(host);
+        simulation.trials.push(host);
+        await pause(clock, scrapeMs);
+        return isUp ? "succeeded" : "unreachable";
+      },
+    });
     this.discover(hosts);
     const membership = new Membership({
       share: this.#share,
+      reachability: this.#reachability,
       clock,
       identity: () => ({ group: "main", hostId: name, agentId: "1", configDigest: "1" }),
       send: async (heartbeat) => {
         await pause(clock, 50);
         if (this.#hasExited || this.broker === "none") return undefined;
         if (this.broker === "older release") return { refusal: this.broker };
-        const decisions = brokers[this.broker]!.heartbeat(heartbeat, this.hostPattern);
-        return { needsTargetIds: decisions === undefined, decisions: decisions ?? new Uint8Array() };
+        const table = brokers[this.broker]!;
+        const decisions = table.heartbeat(simulation.asKnownTo(this.broker, heartbeat), this.hostPattern);
+        const none = new Uint8Array();
+        if (decisions === undefined) return { needsTargetIds: true, decisions: none, trials: none };
+        return { needsTargetIds: false, decisions, trials: table.trialsFor(heartbeat) };
       },
       onChange() {},
     });
@@ -129,20 +160,25 @@ export class SimulatedAgent {
     const { clock, writes } = this.#simulation;
     const options = { ownHostId: this.#name, intervalMs, labels: { instance: host } };
     const target = { ...targetOf(new URL("http://127.0.0.1/"), options), hostId: host };
-    const write = (timestampMs: number, isStale: boolean): undefined => {
-      if (!this.#hasExited) writes.push({ agent: this.#name, host, timestampMs, isStale });
+    const write = (timestampMs: number, isStale: boolean, isUp = false): void => {
+      if (!this.#hasExited) writes.push({ agent: this.#name, host, timestampMs, isStale, isUp });
     };
     const loop = new SharedLoop(sharedIdOf(target, this.#name)!, target, {
       share: this.#share,
+      reachability: this.#reachability,
       clock,
       keepsNonFinite: () => true,
       onResult() {},
       createScraper: () => ({
         target,
         rejection: undefined,
-        async scrape(signal: AbortSignal, _: boolean, timestampMs = clock.now()) {
+        scrape: async (signal: AbortSignal, _: boolean, timestampMs = clock.now()) => {
+          const isUnreachable = this.unreachable.includes(host);
           await pause(clock, scrapeMs, signal);
-          return signal.aborted ? undefined : write(timestampMs, false);
+          if (signal.aborted) return undefined;
+          write(timestampMs, false, !isUnreachable);
+          const counts = { samples: 0, discarded: 0, failure: isUnreachable ? "no response" : undefined };
+          return { ...counts, startedAtMs: timestampMs, durationSeconds: scrapeMs / 1_000, isUnreachable };
         },
         end: (timestampMs = clock.now()) => write(timestampMs, true),
         close() {},

@@ -143,9 +143,136 @@ it("explains a host's silence during a failover and without agents, until the ta
   expect([abandoned(), isUnscraped(1e6)]).toEqual([[0, 0, 0], false]);
 });
 
-function jobsOf(fields: string, ownHostId = "a") {
+it.each([
+  { what: "one agent", blind: [0] },
+  { what: "two agents", blind: [0, 1] },
+])("moves the targets that $what cannot reach, keeps them away, and returns them", async ({ blind }) => {
+  const { simulation, clock, agents, shares } = await setUp();
+  const before = await shares();
+  const movedFrom = (broker: number) =>
+    simulation.brokers[broker]!.members.filter(
+      (member) => simulation.brokers[broker]!.movedFrom(member).length > 0,
+    )
+      .map(({ hostId }) => hostId)
+      .sort();
+  for (const index of blind) agents[index]!.unreachable = hosts;
+  await clock.advance(25_000);
+  const moved = await shares();
+  const { length } = simulation.writes;
+  for (const broker of [0, 1, 2]) {
+    simulation.restartBroker(broker);
+    await clock.advance(20_000);
+    expect(movedFrom(broker)).toEqual(blind.map((index) => names[index]));
+  }
+  expect(await shares()).toEqual(moved);
+  expect(moved).toHaveLength(hosts.length);
+  // A broker that has just started gives its first agent all targets, but stores prefer the other agent's `up` 1.
+  const scrapes = Map.groupBy(
+    simulation.writes.slice(length),
+    (write) => `${write.host} ${write.timestampMs}`,
+  );
+  expect([...scrapes.values()].filter((writes) => !writes.some(({ isUp }) => isUp))).toEqual([]);
+
+  for (const agent of agents) agent.unreachable = [];
+  await clock.advance(80_000);
+  expect([await shares(), movedFrom(0)]).toEqual([before, []]);
+});
+
+it("explains a host's silence from the failed scrape until another agent has scraped it", async () => {
+  const { simulation, clock, ownerOf } = await setUp();
+  ownerOf("db-1").unreachable = hosts;
+  const last = () => simulation.writes.findLast(({ host }) => host === "db-1")!;
+  while (last().isUp) await clock.advance(100);
+  await clock.advance(2_200);
+  for (let overdueMs = 0; !last().isUp; overdueMs += 100) {
+    expect(simulation.brokers.map((table) => table.isUnscraped("db-1", overdueMs, intervalMs))).not.toContain(
+      false,
+    );
+    await clock.advance(100);
+  }
+});
+
+it.each([
+  { what: "its usual agent", hasMoved: false },
+  { what: "the agent to which it has moved", hasMoved: true },
+])("leaves a target that is down with $what, and tries it with back-off", async ({ hasMoved }) => {
+  const { simulation, clock, agents, ownerOf } = await setUp();
+  const usual = ownerOf("db-1");
+  if (hasMoved) usual.unreachable = ["db-1"];
+  await clock.advance(30_000);
+  const { length } = simulation.writes;
+  for (const agent of agents) agent.unreachable = ["db-1"];
+  await clock.advance(10_000);
+  expect(simulation.brokers[0]!.isUnscraped("db-1", hasMoved ? 5_000 : 3_000, intervalMs)).toBe(false);
+  await clock.advance(300_000);
+  expect(simulation.trials.length).toBeGreaterThan(10);
+  expect(simulation.trials.length).toBeLessThan(30);
+  for (const agent of agents) if (agent !== usual || !hasMoved) agent.unreachable = [];
+  await clock.advance(90_000);
+  const writes = simulation.writes.slice(length).filter(({ host }) => host === "db-1");
+  expect(new Set(writes.map(({ agent }) => agent)).size).toBe(1);
+});
+
+it("returns targets at once to an agent that has recovered, if the others are cut off now", async () => {
+  const { simulation, clock, agents } = await setUp();
+  agents[0]!.unreachable = hosts;
+  await clock.advance(140_000);
+  for (const [i, agent] of agents.entries()) agent.unreachable = i === 0 ? [] : hosts;
+  await clock.advance(20_000);
+  const writes = (await simulation.nextInterval()).filter(({ isUp }) => isUp);
+  expect(writes.map(({ host }) => host).sort()).toEqual(hosts);
+});
+
+it("does not move a target that another agent reaches just after it has restarted", async () => {
+  const { simulation, clock, agents } = await setUp();
+  const last = () => simulation.writes.findLast(({ host }) => host === "db-1")!;
+  const { agent: owner } = last();
+  const { length } = simulation.writes;
+  const table = simulation.brokers[0]!;
+  for (let restart = 0; restart < 10; restart++) {
+    for (const agent of agents) agent.unreachable = ["db-1"];
+    await clock.advance(2_000 + 300 * restart);
+    for (const agent of agents) agent.unreachable = [];
+    await clock.advance(10_000);
+    expect(table.members.flatMap((member) => table.movedFrom(member))).toEqual([]);
+  }
+  expect(
+    simulation.writes.slice(length).filter(({ host, agent }) => host === "db-1" && agent !== owner),
+  ).toEqual([]);
+});
+
+it("moves targets past a broker of 0.4.0 and its agent, and returns them when no agent follows the move", async () => {
+  const { simulation, clock, agents, shares } = await setUp();
+  const before = await shares();
+  simulation.older.add(1);
+  await clock.advance(10_000);
+  agents[0]!.unreachable = hosts;
+  await clock.advance(20_000);
+  for (let round = 0; round < 20; round++)
+    expect(await shares()).toEqual(before.map((share) => share.replace(/ a$/, " c")));
+  agents[2]!.broker = 1;
+  await clock.advance(15_000);
+  expect(await shares()).toEqual(before);
+});
+
+it("hands its targets over if it stops while its broker restarts", async () => {
+  const { simulation, clock, ownerOf } = await setUp();
+  const owner = ownerOf("db-1");
+  owner.broker = "none";
+  owner.stop();
+  await clock.advance(7_000);
+  owner.broker = 0;
+  await clock.advance(30_000);
+  expect([owner.state, new Set(gapsOf(simulation.timestampsOf("db-1")))]).toEqual([
+    "exited",
+    new Set([intervalMs]),
+  ]);
+});
+
+function jobsOf(fields: string, ownHostId = "a", renamesLocalhost = false) {
   return readPrometheusConfig(ConfigSection.parse(`scrape_configs: [{ job_name: j, ${fields} }]`), {
     ownHostId,
+    renamesLocalhost,
   }).jobs;
 }
 
@@ -162,6 +289,25 @@ it("does not share a target whose final instance is a loopback address", () => {
   expect(
     sharedIdOf(targetOf(new URL("http://127.0.0.1:9100"), { ownHostId: "a", intervalMs }), "a"),
   ).toBeUndefined();
+});
+
+it.each([
+  ["localhost:9100", "a:9100"],
+  ["[::1]:9100", "a:9100"],
+  ["0.0.0.0:9100", "a:9100"],
+  [":9100", "a:9100"],
+  ["localhost", "a"],
+  ["http://127.0.0.1:8080/health", "http://a:8080/health"],
+  ["localhost.example:80", undefined],
+])("--rename-localhost gives the instance %s the name %s, and does not share it", (instance, renamed) => {
+  const fields = `static_configs: [{ targets: ["127.0.0.1:1"], labels: { instance: "${instance}" } }]`;
+  const target = staticTargets(jobsOf(fields, "a", true)[0]!)[0]!;
+  const isOwn = renamed !== undefined;
+  expect([target.labels.instance, target.hostId === "a", !sharedIdOf(target, "a")]).toEqual([
+    renamed ?? instance,
+    isOwn,
+    isOwn,
+  ]);
 });
 
 it("compares the settings of jobs, but not hosts and credentials", () => {

@@ -7,6 +7,7 @@ import { AccessRole, HostState, TargetService, TargetState } from "@mon/proto";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { appCommand } from "../../../tools/harness/app-command.ts";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { freePort } from "../../../tools/harness/free-port.ts";
 import { Program } from "../../../tools/harness/program.ts";
 import { startRecordingServer } from "../../../tools/harness/recording-server.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
@@ -171,3 +172,15 @@ it.runIf(process.env.MON_TEST === "full")(
     await inbox.ends("OfHost");
   },
 );
+
+it("targets leave an agent that cannot reach them, and the status names it", { timeout }, async () => {
+  const startAgent = await setUp();
+  await using broker = await BrokerProcess.start({});
+  // Nothing listens on the port of this agent's proxy.
+  await startAgent("cut-off", broker, { fields: { proxy_url: `http://127.0.0.1:${await freePort()}` } });
+  await startAgent("good", broker);
+  await expect
+    .poll(() => monctl(broker, "", "status").catch(({ stdout }) => stdout), waiting)
+    .toMatch(/agent cut-off: it cannot reach \d+ targets/);
+  await sharedBy(["good"], broker);
+});

@@ -5,7 +5,7 @@ import { type ServiceName, serviceSettings } from "@mon/runtime/internal/service
 interface ServiceOption {
   /** The broker's key, or the agent's variable. */
   readonly key: string;
-  readonly kind: "file" | "folder" | "string";
+  readonly kind: "file" | "folder" | "string" | "switch";
 }
 
 export interface Setting extends ServiceOption {
@@ -24,6 +24,8 @@ export const serviceOptions: Readonly<Record<ServiceName, Readonly<Record<string
     "token-file": { key: "MON_AGENT_TOKEN_FILE", kind: "file" },
     "prometheus-config": { key: "MON_AGENT_PROMETHEUS_CONFIG", kind: "file" },
     "scrape-group": { key: "MON_AGENT_SCRAPE_GROUP", kind: "string" },
+    "host-id": { key: "MON_AGENT_HOST_ID", kind: "string" },
+    "rename-localhost": { key: "MON_AGENT_RENAME_LOCALHOST", kind: "switch" },
   },
 };
 
@@ -33,7 +35,7 @@ export function settingOf(name: ServiceName, flag: string, values: readonly stri
   if (option === undefined) throw new RangeError(`the ${name} has no option --${flag}`);
   const value = flag === "broker" ? values.join(",") : values.at(-1)!;
   if (value === "") throw new RangeError(`--${flag} is empty`);
-  if (option.kind === "string") return { ...option, value };
+  if (option.kind === "string" || option.kind === "switch") return { ...option, value };
   if (value.includes("://"))
     throw new RangeError(
       `expected --${flag} to be a path, got a URL; set ${option.key} in ${serviceSettings[name].file}`,

@@ -23,6 +23,7 @@ lets that user read the files in /etc/mon that the settings name.
 These options are saved in the settings file, so a later installation keeps them:
 broker  --prometheus-config <file>  --alertmanager-config <file>  --backup-dir <folder>
 agent   --prometheus-config <file>  --scrape-group <name>  --broker <urls>  --ca <file>  --token-file <file>
+        --host-id <id>  --rename-localhost
 `;
 
 /** Matches paths in home directories, which a service cannot read. */
@@ -55,9 +56,14 @@ export function service(args: readonly string[]): number {
 }
 
 function parseInstallation(args: readonly string[]): Installation {
-  const flags = Object.keys({ ...serviceOptions.broker, ...serviceOptions.agent });
+  const flags = Object.entries({ ...serviceOptions.broker, ...serviceOptions.agent });
   const options = {
-    ...Object.fromEntries(flags.map((flag) => [flag, { type: "string", multiple: true } as const])),
+    ...Object.fromEntries(
+      flags.map(([flag, { kind }]) => [
+        flag,
+        { type: kind === "switch" ? "boolean" : "string", multiple: true } as const,
+      ]),
+    ),
     root: { type: "string" },
     now: { type: "boolean" },
   } as const;
@@ -67,7 +73,9 @@ function parseInstallation(args: readonly string[]): Installation {
     throw new RangeError(`expected "install broker" or "install agent", got "${positionals.join(" ")}"`);
   const { root, now: startsNow = false, ...saved } = values;
   if (root !== undefined && startsNow) throw new RangeError("--now cannot be used with --root");
-  const settings = Object.entries<string[]>(saved).map(([flag, given]) => settingOf(name, flag, given));
+  const settings = Object.entries<unknown[]>(saved).map(([flag, given]) =>
+    settingOf(name, flag, given.map(String)),
+  );
   return { name, root, startsNow, settings };
 }
 

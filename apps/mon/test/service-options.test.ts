@@ -20,3 +20,13 @@ it("refuses the other service's options, and a URL for a path", () => {
   expect(() => settingOf("broker", "scrape-group", ["a"])).toThrow("no option --scrape-group");
   expect(() => settingOf("broker", "backup-dir", ["s3://a/b"])).toThrow("set store.backup.directory");
 });
+
+it("saves the agent's host id and its switch", () => {
+  const settings = [
+    settingOf("agent", "host-id", ["a.example.org"]),
+    settingOf("agent", "rename-localhost", ["true"]),
+  ];
+  expect(settings.reduce((text, setting) => withSetting("agent", text, setting), "# note")).toBe(
+    '# note\nMON_AGENT_HOST_ID="a.example.org"\nMON_AGENT_RENAME_LOCALHOST="true"\n',
+  );
+});

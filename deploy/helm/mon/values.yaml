@@ -10,7 +10,7 @@ replicas: 3
 # To remove several brokers in one upgrade, or one of two, list them here once they have left: [mon-3, mon-4].
 removedBrokers: []
 
-# How long a restarted broker must be ready before a rolling update stops the next one.
+# How long a restarted broker must be ready before a rolling update stops the next one. Kubernetes before 1.34 ignores it.
 minReadySeconds: 30
 
 # How long a terminating broker keeps serving, so that the Service stops sending it new connections first.
@@ -91,7 +91,7 @@ agent:
 
 # The agents that share the targets of prometheus.config. They run only if that is set, and use the Secret agent.secretName.
 scraper:
-  replicas: 2
+  replicas: 2 # with fewer, an update leaves a gap in scraping
   bufferSize: 1Gi # holds scrapes while no broker responds; it is deleted with its pod
   createRoles: true # gives their service account the rights that the jobs need; with false, bind your own roles to it
   extraRules: [] # additional rules for their ClusterRole

@@ -6,7 +6,7 @@ export type ShareRequest = Omit<GroupHeartbeat, "$typeName" | "$unknown">;
 
 /** A broker's decisions, the reason why it cannot divide targets, or undefined if no broker has responded. */
 export type ShareResponse =
-  | Pick<ShareTargetsResponse, "needsTargetIds" | "decisions">
+  | Pick<ShareTargetsResponse, "needsTargetIds" | "decisions" | "trials">
   | { readonly refusal: string }
   | undefined;
 

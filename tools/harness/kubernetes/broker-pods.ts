@@ -60,9 +60,10 @@ export class BrokerPods implements AsyncDisposable {
   }
 
   /** Creates the pod of a scraper. */
-  createScraper(ordinal: number, account: PodAccount): PodProcess {
+  createScraper(ordinal: number, account?: PodAccount): PodProcess {
     const spec = objectOf(this.#manifests, "StatefulSet", "mon-scraper").spec!.template!.spec;
-    return new PodProcess(spec, { ...this.#placeOf(`mon-scraper-${ordinal}`, ""), account });
+    const place = this.#placeOf(`mon-scraper-${ordinal}`, this.network.addressOf(100 + ordinal));
+    return new PodProcess(spec, { ...place, ...(account && { account }) });
   }
 
   /**

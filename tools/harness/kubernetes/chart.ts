@@ -13,7 +13,9 @@ export interface Container {
   readonly args: readonly string[];
   readonly env?: readonly EnvironmentVariable[];
   readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
-  readonly readinessProbe?: { readonly httpGet: { readonly path: string; readonly port: string } };
+  readonly readinessProbe?: {
+    readonly httpGet: { readonly path: string; readonly port: string; readonly scheme?: string };
+  };
   readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
 }
 

@@ -1,7 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, cpSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { get } from "node:https";
+import http from "node:http";
+import https from "node:https";
 import path from "node:path";
 import { root } from "../../setup.mjs";
 import { type Container, type Manifest, objectOf, type PodSpec, type Volume } from "./chart.ts";
@@ -83,7 +84,8 @@ export class PodProcess {
     const port = ports!.find(({ name }) => name === httpGet.port)!.containerPort;
     const { promise, resolve } = Promise.withResolvers<boolean>();
     // The kubelet does not check certificates either.
-    const url = `https://${this.#place.address}:${port}${httpGet.path}`;
+    const url = `${httpGet.scheme ?? "HTTP"}://${this.#place.address}:${port}${httpGet.path}`;
+    const { get } = httpGet.scheme === "HTTPS" ? https : http;
     get(url, { rejectUnauthorized: false, agent: false }, (response) => {
       response.resume();
       resolve(response.statusCode === 200);

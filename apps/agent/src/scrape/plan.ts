@@ -14,12 +14,20 @@ export interface LoadedPlan extends ScrapePlan {
  * @throws {RangeError} that names the file and the field
  */
 export function loadPlan(settings: Settings, log: Logger): LoadedPlan {
-  const { scrapeConfigFile, prometheusConfigFile, hostId: ownHostId, intervalMs } = settings;
+  const {
+    scrapeConfigFile,
+    prometheusConfigFile,
+    hostId: ownHostId,
+    intervalMs,
+    renamesLocalhost,
+  } = settings;
   const named = settings.scrape.map((url) => targetOf(url, { ownHostId, intervalMs }));
   const file = prometheusConfigFile ?? scrapeConfigFile;
   const scrapeOnly = scrapeConfigFile === undefined ? undefined : { intervalMs };
   const config =
-    file === undefined ? undefined : loadPrometheusConfig(file, { ownHostId, scrapeOnly, env: process.env });
+    file === undefined
+      ? undefined
+      : loadPrometheusConfig(file, { ownHostId, renamesLocalhost, scrapeOnly, env: process.env });
   const { jobs = [], findings = [], ruleFiles = [], alertmanagers = [] } = config ?? {};
   for (const { kind, field, message } of findings)
     if (kind !== "works") log.warn({ file, field, kind }, message);

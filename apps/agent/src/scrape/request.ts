@@ -27,6 +27,8 @@ const clients = new WeakMap<Target["http"], SharedClient>();
 
 /** Requests a target's metrics over a connection that stays open, and follows redirects on the same host. */
 export class MetricsEndpoint {
+  /** Whether the last request got no response, for example because of a name lookup, a refused connection or a timeout. */
+  isUnreachable = false;
   readonly #target: Target;
   readonly #headers: OutgoingHttpHeaders;
   readonly #shared: SharedClient;
@@ -49,6 +51,7 @@ export class MetricsEndpoint {
   /** Calls must not overlap. @throws if the request fails or times out, or the final status is not 200 */
   async request(stopped: AbortSignal): Promise<ScrapeResponse> {
     stopped.throwIfAborted();
+    this.isUnreachable = false;
     if (this.#target.refusal !== undefined) throw new Error(this.#target.refusal);
     const { url, timeoutMs, limits } = this.#target;
     if (this.#abort.signal.aborted) this.#abort = new AbortController();
@@ -61,7 +64,9 @@ export class MetricsEndpoint {
     }, timeoutMs);
     stopped.addEventListener("abort", this.#cancel);
     try {
+      this.isUnreachable = true;
       const response = await this.#shared.client.request(url, { headers: this.#headers, signal });
+      this.isUnreachable = false;
       if (response.statusCode !== 200) {
         response.destroy();
         throw new Error(`expected the status 200, got ${response.statusCode}`);

@@ -12,9 +12,12 @@ import { wait } from "../rounds.ts";
 import type { Settings } from "../settings.ts";
 import { configDigestOf } from "./group/identity.ts";
 import { Membership } from "./group/membership.ts";
+import { Reachability } from "./group/reachability.ts";
 import { Share } from "./group/share.ts";
+import { tryTarget } from "./group/trial.ts";
 import { KnownHosts } from "./known-hosts.ts";
 import { type LoadedPlan, loadPlan } from "./plan.ts";
+import { Readiness } from "./readiness.ts";
 import { ScrapeReport } from "./scrape-reports.ts";
 import { TargetManager, type TargetSnapshot } from "./target-manager.ts";
 import { TargetReporter } from "./target-reporter.ts";
@@ -57,8 +60,16 @@ export class Scraper {
   readonly #reporter: TargetReporter;
   readonly #limiter = new LogLimiter(logKeysMax);
   readonly #share = new Share(() => performance.now());
+  readonly #reachability: Reachability = new Reachability({
+    share: this.#share,
+    monotonicNow: () => performance.now(),
+    intervalMsOf: (id) => this.#manager.sharedTarget(id)?.intervalMs,
+    // Trials begin after a heartbeat, and only for targets that have an interval.
+    tryTarget: (id) => tryTarget(this.#manager.sharedTarget(id)!, this.#running!.signal),
+  });
   /** Set while the agent runs in a scrape group. */
   #membership: Membership | undefined;
+  readonly #readiness = new Readiness(() => performance.now());
   #configDigest = "";
   #plan: LoadedPlan;
   #reloadProblems: readonly string[] = [];
@@ -76,7 +87,9 @@ export class Scraper {
       onResult: (target, result, previous) => this.#noteResult(target, result, previous),
       onSync: () => this.#noteSync(),
       group:
-        settings.scrapeGroup === undefined ? undefined : { share: this.#share, ownHostId: settings.hostId },
+        settings.scrapeGroup === undefined
+          ? undefined
+          : { share: this.#share, reachability: this.#reachability, ownHostId: settings.hostId },
     });
     this.#reporter = new TargetReporter({
       header: () => ({
@@ -105,6 +118,18 @@ export class Scraper {
     await this.#reporter.run(client, this.#joinGroup(client, signal) ?? signal);
     await this.#manager.stop();
     await knownHosts?.flushed();
+  }
+
+  /** Returns why the agent cannot replace another one of its group yet, or undefined if it can. */
+  readinessProblem(): string | undefined {
+    if (this.#running === undefined) return "the agent is starting";
+    const manager = this.#manager;
+    const isComplete = this.#plan.jobs.every(({ settings }) => manager.isComplete(settings.jobName));
+    const membership = this.#membership;
+    return this.#readiness.problem({
+      discovery: manager.isPending || manager.isSyncing ? "pending" : isComplete ? "complete" : "failing",
+      hasShare: membership === undefined || membership.decidedList?.listId === this.#share.list.listId,
+    });
   }
 
   /** Discovers the targets, and scrapes each once. */
@@ -151,6 +176,7 @@ export class Scraper {
     const agentId = agentIdOf(settings);
     this.#membership = new Membership({
       share: this.#share,
+      reachability: this.#reachability,
       clock: systemClock,
       identity: () => ({ group, hostId, agentId, configDigest: this.#configDigest }),
       send: (heartbeat, timeoutMs) => client.shareTargets(heartbeat, timeoutMs),

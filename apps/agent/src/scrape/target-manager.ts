@@ -8,6 +8,7 @@ import {
   type Target,
 } from "@mon/prometheus-config";
 import { sharedIdOf } from "./group/identity.ts";
+import type { Reachability } from "./group/reachability.ts";
 import type { Share } from "./group/share.ts";
 import { SharedLoop } from "./group/shared-loop.ts";
 import { type ActiveTarget, type Discovered, JobTargets } from "./job-targets.ts";
@@ -26,7 +27,9 @@ export interface TargetManagerDeps extends ScrapeLoopDeps, Pick<SourceSetDeps, "
   /** Called when the targets or the problems may have changed. */
   readonly onSync: () => void;
   /** Set if the agent is in a scrape group. */
-  readonly group?: { readonly share: Share; readonly ownHostId: string } | undefined;
+  readonly group?:
+    | { readonly share: Share; readonly reachability: Reachability; readonly ownHostId: string }
+    | undefined;
 }
 
 /** The current targets. */
@@ -76,9 +79,19 @@ export class TargetManager {
     return this.#sources.isPending;
   }
 
+  /** Whether a change of the sources has not been applied yet. */
+  get isSyncing(): boolean {
+    return this.#syncTimer !== undefined;
+  }
+
   /** Returns whether all sources of a job have reported their targets. */
   isComplete(jobName: string): boolean {
     return this.#sources.isComplete(jobName);
+  }
+
+  /** Returns the target with an id of the scrape group, unless it has been removed. */
+  sharedTarget(sharedId: string): Target | undefined {
+    return this.#loops.get(sharedId)?.[0]?.target;
   }
 
   /** Applies a plan, and starts its sources. */
@@ -127,13 +140,12 @@ export class TargetManager {
       ),
     );
     this.#resolved = { jobs, problems };
-    this.#follow([
-      ...distinctTargets([
-        ...this.#named,
-        ...jobs.flatMap(({ job, active }) => (job.usesAgentNames ? active : [])),
-      ]),
-      ...jobs.flatMap(({ job, active }) => (job.usesAgentNames ? [] : active)),
-    ]);
+    // Names that the agent has chosen may be equal, as for localhost and 127.0.0.1.
+    const namedHere = (isWanted: boolean): Target[] =>
+      jobs.flatMap(({ job, active }) =>
+        active.filter(({ isRenamed = false }) => (job.usesAgentNames || isRenamed) === isWanted),
+      );
+    this.#follow([...distinctTargets([...this.#named, ...namedHere(true)]), ...namedHere(false)]);
     this.#deps.onSync();
   }
 
@@ -176,6 +188,7 @@ export class TargetManager {
     return new SharedLoop<TargetScraper>(sharedId, target, {
       ...this.#deps,
       share: group.share,
+      reachability: group.reachability,
       createScraper: (current, previous) => new TargetScraper(current, output, previous),
     });
   }

@@ -30,6 +30,8 @@ export interface ScrapeResult {
   readonly discarded: number;
   /** Why the scrape failed; undefined if it succeeded. */
   readonly failure: string | undefined;
+  /** Whether it failed without any response. */
+  readonly isUnreachable: boolean;
 }
 
 const describeEveryMs = 600_000;
@@ -102,7 +104,9 @@ export class TargetScraper {
     this.#dropped = scrape.rejection;
     if (reader?.hasNewMetadata) this.#described = undefined;
     if (reader !== undefined && failure === undefined) this.#describe(reader, startMs);
-    return { startedAtMs, durationSeconds, samples: scrape.scraped, discarded: scrape.discarded, failure };
+    const { scraped: samples, discarded } = scrape;
+    const { isUnreachable } = this.#endpoint;
+    return { startedAtMs, durationSeconds, samples, discarded, failure, isUnreachable };
   }
 
   /** Reports a stale marker for each series, including `up`, and closes the scraper. Call this when the target is removed. */

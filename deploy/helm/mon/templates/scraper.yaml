@@ -13,7 +13,7 @@ spec:
   replicas: {{ $scraper.replicas }}
   serviceName: {{ $name }}-scraper
   podManagementPolicy: Parallel
-  # A restarted agent must have discovered its targets before the next one stops.
+  # With this policy, Kubernetes before 1.34 ignores minReadySeconds. The readiness probe is what keeps an update from leaving a gap.
   minReadySeconds: 30
   selector:
     matchLabels:
@@ -75,6 +75,7 @@ spec:
             - --scrape-group={{ $name }}
             - --data-dir=/var/lib/mon-agent
             - --buffer-size={{ $scraper.bufferSize }}
+            - --listen=0.0.0.0:7410
             # The other collectors would report the node a second time.
             - --include=uptime
           env:
@@ -83,6 +84,13 @@ spec:
             {{- with $scraper.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          ports:
+            - { name: http, containerPort: 7410 }
+          # An agent is ready once it has discovered its targets and taken over its share. Only then does the next one stop.
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 5
           resources:
             {{- toYaml $scraper.resources | nindent 12 }}
           securityContext:

@@ -1,9 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import { createClient, createRouterTransport } from "@connectrpc/connect";
-import { ScrapeAgentSchema, ScrapeGroupService, TargetState } from "@mon/proto";
+import { ScrapeAgentSchema, ScrapeGroupService, TargetService, TargetState } from "@mon/proto";
 import { expect, it } from "vitest";
 import { unscrapedTexts, withGroups } from "../src/targets/group-listing.ts";
 import { GroupNode } from "../src/targets/group-node.ts";
+import { TargetNode } from "../src/targets/target-node.ts";
 
 function setUp() {
   const time = { nowMs: 0 };
@@ -95,4 +96,22 @@ it("a host has a gap while it has no agent and shortly after, unless its targets
   expect(await hasGapAfter(20_000)).toBe(true);
   table.forget(() => true);
   expect(table.hasGap("web")).toBe(false);
+});
+
+it("warns when the agents of several hosts give a local target the same labels", async () => {
+  const node = new TargetNode({ cluster: undefined, groups: setUp().table, monotonicNow: () => 0 });
+  const transport = createRouterTransport((router) => router.service(TargetService, node.service));
+  const report = (hostId: string, labels: Record<string, string>) =>
+    createClient(TargetService, transport).reportTargets({
+      agent: { hostId, scrapeGroup: "main", jobs: [{ name: "node" }], targets: [{ job: "node", labels }] },
+    });
+  await report("a", { instance: "localhost:9100" });
+  await report("b", { instance: "localhost:9100", host_name: "b" });
+  expect(await node.problems()).toEqual([]);
+  await report("c", { instance: "localhost:9100" });
+  expect(await node.problems()).toEqual([
+    expect.stringMatching(/agents a, c each .*instance="localhost:9100".*--rename-localhost/),
+  ]);
+  await report("c", { instance: "c:9100" });
+  expect(await node.problems()).toEqual([]);
 });

@@ -53,3 +53,16 @@ export function hostIdFromAddress(value: string): string {
     .replace(/[^A-Za-z0-9._-]/g, "-")
     .slice(0, idLengthMax);
 }
+
+const localName =
+  /^([a-z][a-z0-9+.-]*:\/\/)?(?:localhost(?:\.|\.localdomain)?|127(?:\.\d+){3}|0\.0\.0\.0|\[::1?\]|::1$|(?=:\d))(?=(?::\d+)?(?:\/|$))/i;
+
+/** Whether an address or a URL means a different machine wherever it is used, as `localhost:9100`, `127.0.0.1` and `:9100` do. */
+export function isLocalAddress(value: string): boolean {
+  return localName.test(value);
+}
+
+/** Replaces the host of a {@link isLocalAddress | local address}. Other values stay as they are. */
+export function withLocalHost(value: string, host: string): string {
+  return value.replace(localName, (_, scheme = "") => scheme + host);
+}

@@ -11,6 +11,8 @@ import { checkStaticTargets, describeOrigins, readTargetOrigins } from "./target
 export interface JobOptions {
   /** The host of the agent that scrapes. Default: localhost. */
   readonly ownHostId?: string;
+  /** Whether that host replaces a local address, such as localhost, in the label `instance`. Default: false. */
+  readonly renamesLocalhost?: boolean;
   /**
    * Reads the file as `--scrape-config` does: only its jobs apply, `intervalMs` is their default interval, and their targets are named
    * as those of `--scrape`.
@@ -143,7 +145,7 @@ function readFallbackProtocol(section: ConfigSection): ScrapeProtocol | undefine
 function readJob(
   section: ConfigSection,
   global: Inherited,
-  { ownHostId = "localhost", scrapeOnly }: JobOptions,
+  { ownHostId = "localhost", renamesLocalhost = false, scrapeOnly }: JobOptions,
 ): Job {
   const own = readInherited(section, global);
   // Prometheus's default interval is longer than the agent's, so a valid file may have a timeout beyond `--interval`.
@@ -163,6 +165,7 @@ function readJob(
   return {
     ...readTargetOrigins(section),
     ownHostId,
+    renamesLocalhost,
     usesAgentNames: scrapeOnly !== undefined,
     targetsMax: own.targetsMax,
     droppedMax: own.droppedMax,
@@ -189,8 +192,9 @@ function checkTargets(section: ConfigSection, job: Job): void {
   let portless: string | undefined;
   let prometheus: string | undefined;
   const check = (labels: LabelSet): void => {
-    const instance = jobTarget(labels, job)?.labels.instance;
-    if (instance === undefined) return;
+    const target = jobTarget(labels, job);
+    if (target === undefined) return;
+    const { instance } = target.labels;
     const address = labels.get("__address__")!;
     if (instance !== (labels.get("instance") ?? address))
       renamed ??= `the label instance is ${instance}, but ${address} in Prometheus and in imported history; --prometheus-config keeps Prometheus's labels`;

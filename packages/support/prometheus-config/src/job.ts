@@ -1,5 +1,5 @@
 import { parseDuration } from "@mon/base";
-import { hostIdFromAddress } from "@mon/base/address";
+import { hostIdFromAddress, isLocalAddress, withLocalHost } from "@mon/base/address";
 import { type LabelSet, relabel } from "./relabel.ts";
 import { type JobSettings, type Target, targetOf } from "./target.ts";
 import { baseUrlOf, discoveredLabels, type TargetOrigins } from "./target-origins.ts";
@@ -10,6 +10,8 @@ export interface Job extends TargetOrigins {
   readonly ownHostId: string;
   /** Whether `instance` and the host are chosen as for `--scrape`, and not as Prometheus and remote write choose them. */
   readonly usesAgentNames: boolean;
+  /** Whether the agent's host replaces a local address in `instance`. */
+  readonly renamesLocalhost?: boolean;
   /** The values of `target_limit` and `keep_dropped_targets`; 0 means no limit. */
   readonly targetsMax: number;
   readonly droppedMax: number;
@@ -40,8 +42,12 @@ export function jobTarget(labels: LabelSet, job: Job): Target | undefined {
   if (timeoutMs > intervalMs) throw new RangeError("its scrape_timeout is greater than its scrape_interval");
   const url = urlOf(labels, job.params);
   if (!job.usesAgentNames && !labels.has("instance")) labels.set("instance", labels.get("__address__")!);
+  const instance = labels.get("instance") ?? "";
+  const isRenamed = job.renamesLocalhost === true && isLocalAddress(instance);
+  if (isRenamed) labels.set("instance", withLocalHost(instance, job.ownHostId));
   const target = targetOf(url, {
     ...job.settings,
+    ...(isRenamed && { isRenamed }),
     ownHostId: job.ownHostId,
     hostName: labels.get("__address__")!.replace(/:\d*$/, ""),
     labels: Object.fromEntries([...labels].filter(([name]) => !name.startsWith("__"))),

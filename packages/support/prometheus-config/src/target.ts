@@ -46,6 +46,8 @@ export interface Target extends JobSettings {
   readonly timeoutMs: number;
   /** If set, each scrape fails with this message, and no request is sent. */
   readonly refusal?: string;
+  /** Set if the agent's host has replaced a local address in `instance`. The target is then a different one on each machine. */
+  readonly isRenamed?: true;
 }
 
 /** The options of {@link targetOf}. Omitted settings get the defaults of a `--scrape` target. */

@@ -14,7 +14,9 @@ export function sharedIdOf(target: Target, ownHostId: string): string | undefine
   const { host, port, protocol } = target.url;
   const isRenamed =
     loopback.test(host) && instance === `${ownHostId}:${port || (protocol === "https:" ? 443 : 80)}`;
-  return isRenamed || loopback.test(instance) ? undefined : `${target.hostId} ${digestOf(labelsKey(target))}`;
+  return target.isRenamed || isRenamed || loopback.test(instance)
+    ? undefined
+    : `${target.hostId} ${digestOf(labelsKey(target))}`;
 }
 
 /** Hashes the settings that decide which samples the jobs yield. Paths and credentials may differ between machines, and are left out. */

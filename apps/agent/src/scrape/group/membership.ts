@@ -1,11 +1,13 @@
 import { type Clock, monotonicNow } from "@mon/base";
 import type { ShareRequest, ShareResponse } from "@mon/client/internal";
 import { pause } from "./pause.ts";
-import type { Share } from "./share.ts";
+import type { Reachability } from "./reachability.ts";
+import type { Share, TargetList } from "./share.ts";
 
 /** The dependencies of a {@link Membership}. */
 export interface MembershipDeps {
   readonly share: Share;
+  readonly reachability: Pick<Reachability, "encode" | "apply">;
   readonly clock: Clock;
   readonly identity: () => Pick<ShareRequest, "group" | "hostId" | "agentId" | "configDigest">;
   /** Must not reject. */
@@ -17,13 +19,18 @@ export interface MembershipDeps {
 const heartbeatMs = 1_000;
 const timeoutMs = 3_000;
 const refusedRetryMs = 10_000;
-/** How long a stopping agent stays. It also waits without a successor, because a broker that has just started may not know one yet. */
-const leaveMs = { min: 4_000, max: 10_000 } as const;
+/**
+ * How long a stopping agent stays. It also waits without a successor, because a broker that has just started may not know one yet. The
+ * minimum counts from a broker's first response, because its broker may be restarting, too.
+ */
+const leaveMs = { min: 4_000, max: 20_000 } as const;
 
 /** Sends an agent's heartbeats to its scrape group, and applies the responses. Without a response, the share stays as it is. */
 export class Membership {
   /** Why the connected broker cannot divide the targets. The agent scrapes all of them meanwhile. */
   refusal: string | undefined;
+  /** The last list of targets to which a broker has responded. */
+  decidedList: TargetList | undefined;
   readonly #deps: MembershipDeps;
 
   constructor(deps: MembershipDeps) {
@@ -39,24 +46,29 @@ export class Membership {
     }
     const startMs = monotonicNow(clock);
     const elapsedMs = (): number => monotonicNow(clock) - startMs;
+    let announcedMs: number | undefined;
     while (elapsedMs() < leaveMs.max) {
-      await this.#beat(true);
-      if (elapsedMs() >= leaveMs.min && share.isSettled) return;
+      if (await this.#beat(true)) announcedMs ??= elapsedMs();
+      if (announcedMs !== undefined && elapsedMs() - announcedMs >= leaveMs.min && share.isSettled) return;
       await pause(clock, heartbeatMs);
     }
   }
 
-  async #beat(isLeaving: boolean): Promise<void> {
-    const { share, identity, send, onChange } = this.#deps;
+  /** @returns whether a broker has responded */
+  async #beat(isLeaving: boolean): Promise<boolean> {
+    const { share, reachability, identity, send, onChange } = this.#deps;
     const { list } = share;
-    const heartbeat = { ...identity(), listId: list.listId, isLeaving };
+    const heartbeat = { ...identity(), listId: list.listId, isLeaving, reach: reachability.encode(list) };
     let response = await send(heartbeat, timeoutMs);
     if (response !== undefined && "decisions" in response && response.needsTargetIds)
       response = await send({ ...heartbeat, targetIds: list.ids.join("\n") }, timeoutMs);
-    if (response === undefined) return;
+    if (response === undefined) return false;
+    this.decidedList = list;
     const before = this.refusal;
     this.refusal = "refusal" in response ? response.refusal : undefined;
     if (share.apply(list, "decisions" in response ? response.decisions : []) || this.refusal !== before)
       onChange();
+    reachability.apply(list, "trials" in response ? response.trials : []);
+    return true;
   }
 }

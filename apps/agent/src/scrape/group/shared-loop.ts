@@ -3,6 +3,7 @@ import type { Target } from "@mon/prometheus-config";
 import type { Loop, ScrapeLoopDeps } from "../scrape-loop.ts";
 import type { ScrapeResult, TargetScraper } from "../target-scraper.ts";
 import { pause } from "./pause.ts";
+import type { Reachability } from "./reachability.ts";
 import type { Share } from "./share.ts";
 
 type Scraping = Pick<TargetScraper, "target" | "rejection" | "scrape" | "end" | "close">;
@@ -10,6 +11,7 @@ type Scraping = Pick<TargetScraper, "target" | "rejection" | "scrape" | "end" | 
 /** The dependencies of a {@link SharedLoop}. */
 export interface SharedLoopDeps<Scraper> extends Pick<ScrapeLoopDeps, "keepsNonFinite" | "onResult"> {
   readonly share: Share;
+  readonly reachability: Pick<Reachability, "noteScrape">;
   readonly clock: Clock;
   readonly createScraper: (target: Target, previous: Scraper | undefined) => Scraper;
 }
@@ -60,11 +62,12 @@ export class SharedLoop<Scraper extends Scraping> implements Loop {
   }
 
   async scrape(timestampMs?: number): Promise<void> {
-    const { createScraper, keepsNonFinite, onResult } = this.#deps;
+    const { createScraper, keepsNonFinite, onResult, reachability } = this.#deps;
     const { target } = this;
     if (this.#scraper?.target !== target) this.#scraper = createScraper(target, this.#scraper);
     const result = await this.#scraper.scrape(this.#aborted.signal, keepsNonFinite(), timestampMs);
     if (result === undefined) return;
+    reachability.noteScrape(this.sharedId, result.isUnreachable, result.durationSeconds * 1_000);
     onResult(target, result, this.last);
     this.last = result;
   }

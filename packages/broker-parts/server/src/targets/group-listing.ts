@@ -1,11 +1,11 @@
 import { type ScrapeAgent, type ScrapeTarget, TargetState } from "@mon/proto";
 import { hostOf } from "./group-plan.ts";
 import type { Group, GroupTable, Member } from "./group-table.ts";
+import { hostsText } from "./hosts-text.ts";
 import { agentKey } from "./target-table.ts";
 
 /** Agents discover a change at different times, so their targets may differ for this long. */
 const discoveryLagMs = 30_000;
-const namedHostsMax = 5;
 
 /**
  * Edits the reports of the agents in scrape groups, so that each target is listed once, and adds the problems that only brokers see.
@@ -61,17 +61,26 @@ export function unscrapedTexts({ groups }: GroupTable): string[] {
   return [...groups].flatMap(([name, { abandoned, forbidden }]) => {
     const text = (targets: ReadonlySet<string>, reason: string): string[] => {
       if (targets.size === 0) return [];
-      const hosts = [...new Set(Array.from(targets, hostOf))].sort();
-      const more = hosts.length > namedHostsMax ? ` and ${hosts.length - namedHostsMax} more` : "";
-      const count = targets.size === 1 ? "1 target" : `${targets.size} targets`;
-      return [
-        `no agent of scrape group ${name} scrapes ${count} on ${hosts.slice(0, namedHostsMax).join(", ")}${more}: ${reason}`,
-      ];
+      return [`no agent of scrape group ${name} scrapes ${targetsText([...targets])}: ${reason}`];
     };
     return [
       ...text(abandoned, "the agents that did have stopped"),
       ...text(forbidden, "the agents' tokens or certificates are for other hosts"),
     ];
+  });
+}
+
+function targetsText(targets: readonly string[]): string {
+  return `${targets.length === 1 ? "1 target" : `${targets.length} targets`} on ${hostsText(targets.map(hostOf))}`;
+}
+
+/** Returns a sentence for each agent whose targets have moved because it cannot connect to them. */
+export function cutOffTexts(table: GroupTable): string[] {
+  return table.members.flatMap((member) => {
+    const moved = table.movedFrom(member);
+    if (moved.length === 0) return [];
+    const problem = `it cannot reach ${targetsText(moved)}, which other agents of scrape group ${member.group} now scrape`;
+    return `agent ${member.hostId}: ${problem}: check the firewall, routes and name resolution of its machine`;
   });
 }
 

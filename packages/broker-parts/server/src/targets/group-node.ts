@@ -44,7 +44,9 @@ export class GroupNode {
         const { $unknown, ...known } = heartbeat;
         if (this.table.groups.size === 0) this.#pullNow();
         const decisions = this.table.heartbeat(known, caller?.hostPattern ?? "*");
-        return decisions === undefined ? { needsTargetIds: true } : { decisions };
+        return decisions === undefined
+          ? { needsTargetIds: true }
+          : { decisions, trials: this.table.trialsFor(known) };
       },
       forgetTargets: ({ group }, { values }) => {
         values.get(connectionKey).caller?.describe({ group });

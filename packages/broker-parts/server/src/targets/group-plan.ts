@@ -1,6 +1,7 @@
 import { fitsPattern } from "@mon/cluster";
 import { createRing } from "@mon/hashring";
 import { ShareDecision } from "@mon/proto";
+import type { AgentReach } from "./agent-reach.ts";
 
 /** What the division of targets needs to know about an agent. */
 export interface Candidate {
@@ -10,6 +11,8 @@ export interface Candidate {
   /** The hosts that it may write. */
   readonly hostPattern: string;
   readonly isLeaving: boolean;
+  /** Undefined if the agent or its broker is older than 0.5.0. Such an agent neither tries targets nor follows their moves. */
+  readonly reach?: AgentReach | undefined;
 }
 
 /** The agent that scrapes a target. The times are monotonic. */
@@ -30,21 +33,31 @@ export function mayScrape({ targets, hostPattern }: Candidate, target: string): 
 }
 
 /**
- * Divides the targets of one scrape group among its live agents. A target goes to the first agent on the hash ring that may scrape it.
- * Brokers that know the same agents therefore compute the same plan.
+ * Divides the targets of one scrape group among its live agents. A target goes to the first agent on the hash ring that may scrape it,
+ * and is not cut off from it. Brokers that know the same agents therefore compute the same plan.
  */
 export class GroupPlan {
   readonly owners: ReadonlyMap<string, Owner>;
   readonly #decisions = new Map<string, Uint8Array>();
+  readonly #eligible: (target: string) => Candidate[];
 
   constructor(agents: readonly Candidate[], previous: GroupPlan | undefined, nowMs: number) {
     const byId = new Map(agents.map((agent) => [agent.id, agent]));
     const ring = createRing({ members: agents.map(({ id }) => ({ id })) });
+    this.#eligible = (target) =>
+      ring
+        .owners(target, ring.size)
+        .map((id) => byId.get(id)!)
+        .filter((agent) => mayScrape(agent, target));
     const choose = (target: string): string | undefined => {
       const first = byId.get(ring.owner(target)!)!;
-      if (!first.isLeaving && mayScrape(first, target)) return first.id;
-      const eligible = ring.owners(target, ring.size).filter((id) => mayScrape(byId.get(id)!, target));
-      return eligible.find((id) => !byId.get(id)!.isLeaving) ?? eligible[0];
+      const isCutOff = ({ reach }: Candidate): boolean => reach?.cutOff.has(target) === true;
+      if (!first.isLeaving && mayScrape(first, target) && !isCutOff(first)) return first.id;
+      const eligible = this.#eligible(target);
+      const staying = eligible.filter(({ isLeaving }) => !isLeaving);
+      const usual = staying[0] ?? eligible[0];
+      if (usual === undefined || !isCutOff(usual)) return usual?.id;
+      return (staying.find((agent) => agent.reach !== undefined && !isCutOff(agent)) ?? usual).id;
     };
     const owners = new Map<string, Owner>();
     for (const target of new Set(agents.flatMap(({ targets }) => [...targets]))) {
@@ -57,6 +70,11 @@ export class GroupPlan {
         );
     }
     this.owners = owners;
+  }
+
+  /** Returns the ids of the agents that may scrape a target, in the order of the ring. */
+  eligibleFor(target: string): string[] {
+    return this.#eligible(target).map(({ id }) => id);
   }
 
   /** Returns a {@link ShareDecision} for each of an agent's targets. */

@@ -1,6 +1,8 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { GroupHeartbeat } from "@mon/proto";
+import { type GroupHeartbeat, TargetReach } from "@mon/proto";
+import { reachFrom } from "./agent-reach.ts";
 import { type Candidate, GroupPlan, hostOf, mayScrape } from "./group-plan.ts";
+import { type Search, searchFor } from "./group-trials.ts";
 import { agentKey } from "./target-table.ts";
 
 type Heartbeat = Omit<GroupHeartbeat, "$typeName" | "$unknown">;
@@ -13,7 +15,7 @@ export interface RelayedRecord {
 }
 
 /** An agent of a scrape group. Its times are monotonic. */
-export interface Member extends Candidate, Omit<Heartbeat, "targetIds" | "isLeaving"> {
+export interface Member extends Candidate, Omit<Heartbeat, "targetIds" | "isLeaving" | "reach"> {
   /** Of a dead agent, only the targets that still need another agent are kept. */
   readonly isAlive: boolean;
   readonly heardMs: number;
@@ -21,6 +23,8 @@ export interface Member extends Candidate, Omit<Heartbeat, "targetIds" | "isLeav
   readonly steadyMs: number;
   /** When its targets last changed. */
   readonly listedMs: number;
+  /** The time of the last heartbeat that had `reach`. */
+  readonly reachMs: number;
 }
 
 /** The state of a scrape group. */
@@ -38,12 +42,16 @@ export interface Group {
 const deadAfterMs = 15_000;
 /** A longer time between two heartbeats is a pause, in which scrapes may have been missed or buffered. */
 const pauseMs = 5_000;
+/** The times at which two brokers have the same heartbeat differ by less than this. */
+const sameHeartbeatMs = 500;
 /** How long a dead agent without targets is kept, so that its record replaces the older ones of other brokers. */
 const tombstoneMs = 3_600_000;
 /** Agents that keep restarting do not explain a host's silence for longer than this. */
 const failoverMsMax = 300_000;
 /** After a gap, `rate` needs two scrapes. This allows for them at the default interval of a minute. */
 const recoveryMs = 150_000;
+/** A host is down less than one interval after it is overdue, so the wait for a trial adds at most one interval. */
+const trialIntervals = 1.6;
 const forgottenList = "forgotten targets";
 const limits = { members: 1_000, targets: 500_000, relayedCharacters: 8 * 1_048_576 } as const;
 
@@ -58,6 +66,8 @@ export class GroupTable {
   readonly #removed = new Map<string, number>();
   /** When hosts last had only abandoned targets in a group, for up to `recoveryMs`. */
   readonly #gaps = new Map<string, number>();
+  /** The searches of each group by target. An entry is deleted when they may have changed. */
+  readonly #searches = new Map<string, ReadonlyMap<string, Search>>();
 
   constructor(monotonicNow: () => number) {
     this.#now = monotonicNow;
@@ -88,6 +98,23 @@ export class GroupTable {
     return member && this.groups.get(member.group)!.plan.decisionsFor(member);
   }
 
+  /** Returns a `TargetTrial` for each target of an agent whose heartbeat was just recorded, or nothing if none is requested. */
+  trialsFor(heartbeat: Heartbeat): Uint8Array {
+    const { id, group, targets } = this.#members.get(agentKey(heartbeat))!;
+    const searches = this.#searchesOf(group);
+    if (![...searches.values()].some(({ trials }) => trials.has(id))) return new Uint8Array();
+    return Uint8Array.from(targets, (target) => searches.get(target)?.trials.get(id) ?? 0);
+  }
+
+  /** Returns the targets that have moved away from an agent because it cannot connect to them, and that their new owner reaches. */
+  movedFrom({ id, group, reach, isAlive }: Member): string[] {
+    const { owners } = this.groups.get(group)!.plan;
+    return [...((isAlive && reach?.cutOff) || [])].filter((target) => {
+      const state = this.#members.get(owners.get(target)?.id ?? id)!.reach?.byTarget.get(target);
+      return state !== TargetReach.FAILING && state !== TargetReach.CUT_OFF;
+    });
+  }
+
   /** Returns all records without their targets, for another broker's {@link newerThan}. */
   summary(): RelayedRecord[] {
     return this.members.map((member) => this.#recordOf(member));
@@ -99,7 +126,8 @@ export class GroupTable {
     let characters = 0;
     return this.members.flatMap((member) => {
       const other = known.get(member.id);
-      const record = this.#recordOf(member);
+      // A state that was only retained is not passed on, or two brokers would keep renewing it for each other.
+      const record = this.#recordOf(member, member.reachMs === member.heardMs);
       if (other !== undefined && other.ageMs <= record.ageMs) return [];
       if (other?.heartbeat?.listId === member.listId) return record;
       if (characters > limits.relayedCharacters) return [];
@@ -113,8 +141,12 @@ export class GroupTable {
   merge(records: readonly RelayedRecord[], requestedMs: number): void {
     for (const { heartbeat, hostPattern, ageMs } of records) {
       if (heartbeat === undefined) continue;
-      const knownMs = this.#members.get(agentKey(heartbeat))?.heardMs ?? Number.NEGATIVE_INFINITY;
-      if (requestedMs - ageMs > knownMs) this.#put(heartbeat, hostPattern, requestedMs - ageMs);
+      const known = this.#members.get(agentKey(heartbeat));
+      const heardMs = requestedMs - ageMs;
+      if (known === undefined || heardMs > known.heardMs) this.#put(heartbeat, hostPattern, heardMs);
+      // The same heartbeat may have arrived first through a broker of 0.4.0, which leaves out `reach`.
+      else if (heartbeat.reach && known.reachMs < known.heardMs && known.heardMs - heardMs < sameHeartbeatMs)
+        this.#put(heartbeat, hostPattern, known.heardMs);
     }
   }
 
@@ -154,7 +186,7 @@ export class GroupTable {
     return false;
   }
 
-  /** Returns whether the agents explain why a host is overdue: its targets are abandoned, or one of them is failing over. */
+  /** Returns whether the agents explain why a host is overdue: its targets are abandoned, or one is failing over or being tried. */
   isUnscraped(hostId: string, overdueMs: number, intervalMs: number): boolean {
     const nowMs = this.#now();
     const all = [...this.groups.values()].flatMap(
@@ -162,6 +194,7 @@ export class GroupTable {
     );
     const owners = all.filter((owner) => owner !== undefined);
     if (owners.length === 0) return all.length > 0;
+    if (this.#awaitsTrial(hostId, overdueMs, intervalMs)) return true;
     // The next scrape is due within an interval, and may take another.
     const isRecent = (atMs: number): boolean => nowMs - atMs < pauseMs + 2 * intervalMs;
     return owners.some(({ id, sinceMs, ownedMs }) => {
@@ -176,6 +209,34 @@ export class GroupTable {
     return this.#gaps.has(hostId) && this.hasHost(hostId);
   }
 
+  #awaitsTrial(hostId: string, overdueMs: number, intervalMs: number): boolean {
+    const waitsMs = {
+      trying: Math.max(pauseMs, trialIntervals * intervalMs),
+      reached: failoverMsMax,
+      failed: 0,
+    };
+    return [...this.groups].some(([name, { byHost }]) =>
+      byHost
+        .get(hostId)
+        ?.some((target) => overdueMs < waitsMs[this.#searchesOf(name).get(target)?.is ?? "failed"]),
+    );
+  }
+
+  #searchesOf(name: string): ReadonlyMap<string, Search> {
+    const { plan } = this.groups.get(name)!;
+    const known = this.#searches.get(name);
+    if (known !== undefined) return known;
+    const searches = new Map<string, Search>();
+    for (const { id, group, reach } of this.#members.values())
+      for (const target of (group === name && reach?.byTarget.keys()) || []) {
+        if (plan.owners.get(target)?.id !== id) continue;
+        const search = searchFor(target, plan, (agent) => this.#members.get(agent)!);
+        if (search !== undefined) searches.set(target, search);
+      }
+    this.#searches.set(name, searches);
+    return searches;
+  }
+
   #updateGaps(nowMs: number): void {
     for (const { abandoned, byHost } of this.#groups.values()) {
       if (abandoned.size === 0) continue;
@@ -185,15 +246,16 @@ export class GroupTable {
     for (const [hostId, atMs] of this.#gaps) if (nowMs - atMs > recoveryMs) this.#gaps.delete(hostId);
   }
 
-  #recordOf(member: Member): RelayedRecord & { readonly heartbeat: Heartbeat } {
+  #recordOf(member: Member, withReach = false): RelayedRecord & { readonly heartbeat: Heartbeat } {
     const { group, hostId, agentId, configDigest, listId, isLeaving, hostPattern, heardMs } = member;
-    const heartbeat = { group, hostId, agentId, configDigest, listId, isLeaving };
+    const reach = withReach && member.isAlive ? member.reach?.bytes : undefined;
+    const heartbeat = { group, hostId, agentId, configDigest, listId, isLeaving, ...(reach && { reach }) };
     return { heartbeat, hostPattern, ageMs: this.#now() - heardMs };
   }
 
   /** @returns undefined if the heartbeat refers to targets that are not known */
   #put(
-    { targetIds, ...heartbeat }: Heartbeat,
+    { targetIds, reach, ...heartbeat }: Heartbeat,
     hostPattern: string,
     heardMs: number,
   ): Member | "full" | undefined {
@@ -203,6 +265,8 @@ export class GroupTable {
     if (same === undefined && targetIds === undefined) return undefined;
     const targets = same?.targets ?? new Set(targetIds ? targetIds.split("\n") : []);
     if (same === undefined && !this.#hasRoom(id, targets.size)) return "full";
+    // A heartbeat without `reach` may only have been relayed by a broker of 0.4.0, so the last state applies for a while.
+    const retained = same !== undefined && heardMs - same.reachMs < pauseMs ? same.reach : undefined;
     const member: Member = {
       ...heartbeat,
       id,
@@ -212,11 +276,14 @@ export class GroupTable {
       isAlive: this.#now() - heardMs < deadAfterMs,
       steadyMs: before !== undefined && heardMs - before.heardMs <= pauseMs ? before.steadyMs : heardMs,
       listedMs: same?.listedMs ?? heardMs,
+      reach: reach === undefined ? retained : reachFrom(reach, targets, same?.reach),
+      reachMs: reach === undefined ? (same?.reachMs ?? Number.NEGATIVE_INFINITY) : heardMs,
     };
     this.#members.set(id, member);
     if (before !== undefined && same === undefined && member.isAlive) this.#noteRemovals(before, member);
     const inputs = ["group", "targets", "hostPattern", "isLeaving", "isAlive"] as const;
-    if (inputs.some((key) => before?.[key] !== member[key]))
+    if (before?.reach !== member.reach) this.#searches.delete(member.group);
+    if (inputs.some((key) => before?.[key] !== member[key]) || before?.reach?.cutOff !== member.reach?.cutOff)
       this.#changed.add(member.group).add(before?.group ?? member.group);
     return member;
   }
@@ -242,6 +309,7 @@ export class GroupTable {
   }
 
   #plan(name: string): void {
+    this.#searches.delete(name);
     const members = this.members.filter(({ group }) => group === name);
     const live = members.filter(({ isAlive }) => isAlive);
     const plan = new GroupPlan(live, this.#groups.get(name)?.plan, this.#now());

@@ -10,8 +10,9 @@ import {
   peersOf,
   servePeers,
 } from "@mon/rpc/internal";
-import { unscrapedTexts, withGroups } from "./group-listing.ts";
+import { cutOffTexts, unscrapedTexts, withGroups } from "./group-listing.ts";
 import type { GroupTable } from "./group-table.ts";
+import { mixedTargetTexts } from "./local-targets.ts";
 import { type TargetList, targetRoutes } from "./target-routes.ts";
 import { agentKey, type TargetFilter, TargetTable } from "./target-table.ts";
 
@@ -60,11 +61,14 @@ export class TargetNode {
   /** Returns the problems of all agents, for the status. */
   async problems(): Promise<string[]> {
     const { agents } = await this.#list(noTargets, timeoutsMs.status);
-    // An agent chose these strings, and they are printed on terminals.
     const reported = agents.flatMap(({ hostId, problems }) =>
-      problems.map((problem) => `agent ${hostId}: ${problem}`.slice(0, 1_000).replace(/\p{C}/gu, "?")),
+      problems.map((problem) => `agent ${hostId}: ${problem}`),
     );
-    return [...unscrapedTexts(this.#deps.groups), ...reported];
+    const { groups } = this.#deps;
+    // Agents chose parts of these strings, and they are printed on terminals.
+    return [...unscrapedTexts(groups), ...cutOffTexts(groups), ...mixedTargetTexts(agents), ...reported].map(
+      (text) => text.slice(0, 1_000).replace(/\p{C}/gu, "?"),
+    );
   }
 
   /** Adds the service for other members to the peer port. */

@@ -7,6 +7,7 @@ import {
   type ScrapeTarget,
   TargetState,
 } from "@mon/proto";
+import { withLocalTargets } from "./local-targets.ts";
 
 /** Selects targets. */
 export type TargetFilter = Pick<ListTargetsRequest, "job" | "omitActive" | "omitDropped">;
@@ -59,7 +60,7 @@ export class TargetTable {
     const { monotonicNow, bytesMax = 64 * 1_048_576 } = this.#options;
     this.#expire();
     const key = agentKey(agent);
-    const summary = { ...agent, targets: [] };
+    const summary = { ...agent, targets: [], localTargets: [] };
     const begun = this.#remove(this.#incomplete, key);
     if (part > 0 && (begun?.parts.length !== part || begun.summary.reportedAtMs !== agent.reportedAtMs))
       throw new ConnectError(`part ${part - 1} of the report is missing: start again`, Code.Aborted);
@@ -72,7 +73,10 @@ export class TargetTable {
       throw new ConnectError("the broker's list of scrape targets is full", Code.ResourceExhausted);
     if (!hasMore) this.#remove(this.#complete, key);
     const report = {
-      summary: earlier.summary,
+      summary: {
+        ...earlier.summary,
+        localTargets: withLocalTargets(earlier.summary.localTargets, agent.targets),
+      },
       parts: [...earlier.parts, encoded],
       bytes,
       receivedMs: monotonicNow(),

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/scrape_group.proto.
  */
 export const file_mon_v1_scrape_group: GenFile = /*@__PURE__*/
-  fileDesc("Chltb24vdjEvc2NyYXBlX2dyb3VwLnByb3RvEgZtb24udjEiQAoTU2hhcmVUYXJnZXRzUmVxdWVzdBIpCgloZWFydGJlYXQYASABKAsyFi5tb24udjEuR3JvdXBIZWFydGJlYXQiQwoUU2hhcmVUYXJnZXRzUmVzcG9uc2USGAoQbmVlZHNfdGFyZ2V0X2lkcxgBIAEoCBIRCglkZWNpc2lvbnMYAiABKAwiJQoURm9yZ2V0VGFyZ2V0c1JlcXVlc3QSDQoFZ3JvdXAYASABKAkiKAoVRm9yZ2V0VGFyZ2V0c1Jlc3BvbnNlEg8KB3RhcmdldHMYASABKA0ipgEKDkdyb3VwSGVhcnRiZWF0Eg0KBWdyb3VwGAEgASgJEg8KB2hvc3RfaWQYAiABKAkSEAoIYWdlbnRfaWQYAyABKAkSFQoNY29uZmlnX2RpZ2VzdBgEIAEoCRIPCgdsaXN0X2lkGAUgASgJEhcKCnRhcmdldF9pZHMYBiABKAlIAIgBARISCgppc19sZWF2aW5nGAcgASgIQg0KC190YXJnZXRfaWRzKoUBCg1TaGFyZURlY2lzaW9uEh4KGlNIQVJFX0RFQ0lTSU9OX1VOU1BFQ0lGSUVEEAASGQoVU0hBUkVfREVDSVNJT05fU0NSQVBFEAESGwoXU0hBUkVfREVDSVNJT05fU1RBTkRfQlkQAhIcChhTSEFSRV9ERUNJU0lPTl9GT1JCSURERU4QAzKtAQoSU2NyYXBlR3JvdXBTZXJ2aWNlEkkKDFNoYXJlVGFyZ2V0cxIbLm1vbi52MS5TaGFyZVRhcmdldHNSZXF1ZXN0GhwubW9uLnYxLlNoYXJlVGFyZ2V0c1Jlc3BvbnNlEkwKDUZvcmdldFRhcmdldHMSHC5tb24udjEuRm9yZ2V0VGFyZ2V0c1JlcXVlc3QaHS5tb24udjEuRm9yZ2V0VGFyZ2V0c1Jlc3BvbnNlYgZwcm90bzM");
+  fileDesc("Chltb24vdjEvc2NyYXBlX2dyb3VwLnByb3RvEgZtb24udjEiQAoTU2hhcmVUYXJnZXRzUmVxdWVzdBIpCgloZWFydGJlYXQYASABKAsyFi5tb24udjEuR3JvdXBIZWFydGJlYXQiUwoUU2hhcmVUYXJnZXRzUmVzcG9uc2USGAoQbmVlZHNfdGFyZ2V0X2lkcxgBIAEoCBIRCglkZWNpc2lvbnMYAiABKAwSDgoGdHJpYWxzGAMgASgMIiUKFEZvcmdldFRhcmdldHNSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJIigKFUZvcmdldFRhcmdldHNSZXNwb25zZRIPCgd0YXJnZXRzGAEgASgNIsQBCg5Hcm91cEhlYXJ0YmVhdBINCgVncm91cBgBIAEoCRIPCgdob3N0X2lkGAIgASgJEhAKCGFnZW50X2lkGAMgASgJEhUKDWNvbmZpZ19kaWdlc3QYBCABKAkSDwoHbGlzdF9pZBgFIAEoCRIXCgp0YXJnZXRfaWRzGAYgASgJSACIAQESEgoKaXNfbGVhdmluZxgHIAEoCBISCgVyZWFjaBgIIAEoDEgBiAEBQg0KC190YXJnZXRfaWRzQggKBl9yZWFjaCp5CgtUYXJnZXRSZWFjaBIcChhUQVJHRVRfUkVBQ0hfVU5TUEVDSUZJRUQQABIYChRUQVJHRVRfUkVBQ0hfRkFJTElORxABEhgKFFRBUkdFVF9SRUFDSF9DVVRfT0ZGEAISGAoUVEFSR0VUX1JFQUNIX1JFQUNIRUQQAypbCgtUYXJnZXRUcmlhbBIcChhUQVJHRVRfVFJJQUxfVU5TUEVDSUZJRUQQABIUChBUQVJHRVRfVFJJQUxfVFJZEAESGAoUVEFSR0VUX1RSSUFMX0NPTkZJUk0QAiqFAQoNU2hhcmVEZWNpc2lvbhIeChpTSEFSRV9ERUNJU0lPTl9VTlNQRUNJRklFRBAAEhkKFVNIQVJFX0RFQ0lTSU9OX1NDUkFQRRABEhsKF1NIQVJFX0RFQ0lTSU9OX1NUQU5EX0JZEAISHAoYU0hBUkVfREVDSVNJT05fRk9SQklEREVOEAMyrQEKElNjcmFwZUdyb3VwU2VydmljZRJJCgxTaGFyZVRhcmdldHMSGy5tb24udjEuU2hhcmVUYXJnZXRzUmVxdWVzdBocLm1vbi52MS5TaGFyZVRhcmdldHNSZXNwb25zZRJMCg1Gb3JnZXRUYXJnZXRzEhwubW9uLnYxLkZvcmdldFRhcmdldHNSZXF1ZXN0Gh0ubW9uLnYxLkZvcmdldFRhcmdldHNSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * Asks for an agent's share.
@@ -52,6 +52,13 @@ export type ShareTargetsResponse = Message<"mon.v1.ShareTargetsResponse"> & {
    * @generated from field: bytes decisions = 2;
    */
   decisions: Uint8Array;
+
+  /**
+   * One byte for each target of the list, with the number of a `TargetTrial`. It is empty if no trial is requested.
+   *
+   * @generated from field: bytes trials = 3;
+   */
+  trials: Uint8Array;
 };
 
 /**
@@ -158,6 +165,14 @@ export type GroupHeartbeat = Message<"mon.v1.GroupHeartbeat"> & {
    * @generated from field: bool is_leaving = 7;
    */
   isLeaving: boolean;
+
+  /**
+   * One byte for each target of the list, with the number of a `TargetReach`, or empty if all are unspecified. It is absent if the agent,
+   * or a broker that has passed the heartbeat on, is older than 0.5.0.
+   *
+   * @generated from field: optional bytes reach = 8;
+   */
+  reach?: Uint8Array | undefined;
 };
 
 /**
@@ -166,6 +181,95 @@ export type GroupHeartbeat = Message<"mon.v1.GroupHeartbeat"> & {
  */
 export const GroupHeartbeatSchema: GenMessage<GroupHeartbeat> = /*@__PURE__*/
   messageDesc(file_mon_v1_scrape_group, 4);
+
+/**
+ * Whether an agent can connect to a target.
+ *
+ * @generated from enum mon.v1.TargetReach
+ */
+export const TargetReach = {
+  /**
+   * The agent knows of no problem.
+   *
+   * @generated from enum value: TARGET_REACH_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * Its last attempt has failed. The target may be down.
+   *
+   * @generated from enum value: TARGET_REACH_FAILING = 1;
+   */
+  FAILING: 1,
+
+  /**
+   * An attempt has failed after another agent had reached the target.
+   *
+   * @generated from enum value: TARGET_REACH_CUT_OFF = 2;
+   */
+  CUT_OFF: 2,
+
+  /**
+   * A requested trial has succeeded.
+   *
+   * @generated from enum value: TARGET_REACH_REACHED = 3;
+   */
+  REACHED: 3,
+} as const;
+
+/**
+ * Whether an agent can connect to a target.
+ *
+ * @generated from enum mon.v1.TargetReach
+ */
+export type TargetReach = (typeof TargetReach)[keyof typeof TargetReach] | UnknownEnum;
+
+/**
+ * Describes the enum mon.v1.TargetReach.
+ */
+export const TargetReachSchema: GenEnum<TargetReach> = /*@__PURE__*/
+  enumDesc(file_mon_v1_scrape_group, 0);
+
+/**
+ * Asks an agent to request a target's metrics without storing them.
+ *
+ * @generated from enum mon.v1.TargetTrial
+ */
+export const TargetTrial = {
+  /**
+   * No trial is requested.
+   *
+   * @generated from enum value: TARGET_TRIAL_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * The target's owner cannot connect to it. The agent tries it, with back-off.
+   *
+   * @generated from enum value: TARGET_TRIAL_TRY = 1;
+   */
+  TRY: 1,
+
+  /**
+   * Another agent has reached the target. The agent tries it again at once, because the target may just have recovered.
+   *
+   * @generated from enum value: TARGET_TRIAL_CONFIRM = 2;
+   */
+  CONFIRM: 2,
+} as const;
+
+/**
+ * Asks an agent to request a target's metrics without storing them.
+ *
+ * @generated from enum mon.v1.TargetTrial
+ */
+export type TargetTrial = (typeof TargetTrial)[keyof typeof TargetTrial] | UnknownEnum;
+
+/**
+ * Describes the enum mon.v1.TargetTrial.
+ */
+export const TargetTrialSchema: GenEnum<TargetTrial> = /*@__PURE__*/
+  enumDesc(file_mon_v1_scrape_group, 1);
 
 /**
  * What an agent does with a target.
@@ -213,7 +317,7 @@ export type ShareDecision = (typeof ShareDecision)[keyof typeof ShareDecision] |
  * Describes the enum mon.v1.ShareDecision.
  */
 export const ShareDecisionSchema: GenEnum<ShareDecision> = /*@__PURE__*/
-  enumDesc(file_mon_v1_scrape_group, 0);
+  enumDesc(file_mon_v1_scrape_group, 2);
 
 /**
  * Divides scrape targets among the agents of a group. Brokers keep the groups in memory, and need no majority for them.
