@@ -18,7 +18,10 @@ global: { scrape_interval: 5s, evaluation_interval: 5s }
 rule_files: [rules.yml]
 scrape_configs:
   - job_name: app
-    static_configs: ${JSON.stringify(instances.map((instance) => ({ targets: ["127.0.0.1:9100"], labels: { instance } })))}`,
+    static_configs: ${JSON.stringify(instances.map((instance) => ({ targets: ["127.0.0.1:9100"], labels: { instance } })))}
+  - job_name: node
+    static_configs: [{ targets: ["localhost:9100"] }]
+    metric_relabel_configs: [{ source_labels: [__name__], regex: queue_length, action: drop }]`,
   "root/rules.yml": "groups: [{ name: app, rules: [{ alert: QueueLong, expr: queue_length > 5 }] }]",
   "root/alertmanager.yml": `
 route: { receiver: ops, group_by: [alertname], group_wait: 1s, group_interval: 5s }
@@ -96,7 +99,7 @@ describe.runIf(canRun)("the page on production", () => {
     for (const { code, preparation } of blocks.filter(({ reason }) => reason === "")) {
       const place = /^# On (.*):/.exec(code)![1]!;
       for (const machine of machines.filter(({ name }) => place === "all machines" || place.includes(name))) {
-        const join = new RegExp(`^monctl tls join .*--node-id ${machine.name} .*`, "m");
+        const join = new RegExp(`^monctl tls join .*--node-id ${machine.name}.example.org .*`, "m");
         printed += await machine.run(
           `${preparation}\n${code.replace("monctl tls join …", () => join.exec(printed)![0])}`,
         );
@@ -115,6 +118,14 @@ describe.runIf(canRun)("the page on production", () => {
     }
     const queues = (await notified()).filter(({ labels }) => labels.alertname === "QueueLong");
     expect(queues).not.toEqual([]);
+  });
+
+  test("has one host for each machine, with its own series for localhost", async () => {
+    const hosts = (await monctl(machines[0]!, "hosts --quiet")).split("\n");
+    expect(hosts.filter((id) => id.startsWith("mon-")).sort()).toEqual(
+      names.map((name) => `${name}.example.org`),
+    );
+    expect(await valueAt(machines[0]!, 'count(up{job="node", instance=~"mon-..example.org:9100"})')).toBe(3);
   });
 
   test("lets each service read only its own secrets", async () => {
@@ -139,7 +150,7 @@ describe.runIf(canRun)("the page on production", () => {
       .toContainEqual(
         expect.objectContaining({
           status: "firing",
-          labels: expect.objectContaining({ alertname: "MonBrokerDown", broker: name }),
+          labels: expect.objectContaining({ alertname: "MonBrokerDown", broker: `${name}.example.org` }),
           generatorURL: expect.stringContaining("https://mon.example.org:7480/"),
         }),
       );
