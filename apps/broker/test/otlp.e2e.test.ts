@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
-import { gzipSync } from "node:zlib";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 import { create, toBinary, toJson } from "@bufbuild/protobuf";
 import { Code, createClient } from "@connectrpc/connect";
 import { compressionGzip, createGrpcTransport } from "@connectrpc/connect-node";
@@ -197,3 +197,34 @@ it("has all that OpenTelemetry's SDK counts, by each of its exporters, though it
   }, waiting);
   await Promise.all(programs.map(({ stop }) => stop()));
 }, 60_000);
+
+it("accepts zstd by gRPC and at Prometheus's path, also in several frames and with text that is not UTF-8", async () => {
+  const inLatin1 = (bytes: Uint8Array) =>
+    Buffer.from(Buffer.from(bytes).toString("latin1").replace("caf~", "café"), "latin1");
+  const request = exportOf("zstd");
+  request.resourceMetrics.push(...exportOf("caf~").resourceMetrics);
+  const bytes = inLatin1(toBinary(ExportMetricsServiceRequestSchema, request));
+  const response = await fetch(`${broker.httpUrl}/api/v1/otlp/v1/metrics`, {
+    method: "POST",
+    headers: { "content-type": "application/x-protobuf", "content-encoding": "zstd" },
+    body: Buffer.concat([zstdCompressSync(bytes.subarray(0, 20)), zstdCompressSync(bytes.subarray(20))]),
+  });
+  expect([response.status, await response.text()]).toEqual([
+    200,
+    expect.stringContaining("service.name is not UTF-8"),
+  ]);
+  const sendCompression = {
+    ...compressionGzip,
+    name: "zstd",
+    compress: async (sent: Uint8Array) => zstdCompressSync(inLatin1(sent)),
+  };
+  const transport = createGrpcTransport({
+    baseUrl: broker.grpcUrl,
+    sendCompression,
+    acceptCompression: [sendCompression],
+    compressMinBytes: 0,
+  });
+  expect(
+    (await createClient(MetricsService, transport).export(request)).partialSuccess?.rejectedDataPoints,
+  ).toBe(1n);
+});

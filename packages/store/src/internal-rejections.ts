@@ -71,7 +71,10 @@ export const rejectionCauses: ReadonlyMap<string, RejectionAdvice> = new Map(
     ),
     message_too_large: rejected("request too large", "send smaller batches"),
     malformed: rejected("malformed message", "check the sender's encoding and version"),
-    delta_temporality: rejected("delta temporality", "set the exporter's temporality to cumulative"),
+    delta_temporality: rejected(
+      "delta temporality",
+      "set the exporter's temporality to cumulative, or set otlp.nativeDeltas",
+    ),
     native_histogram: rejected("native histogram", "upgrade all brokers of the cluster"),
     histogram_invalid: rejected(
       "native histogram invalid",

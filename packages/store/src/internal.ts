@@ -11,7 +11,7 @@ export { isKeyBefore } from "./catalogue/key-order.ts";
 export { countHost } from "./catalogue/label-counts.ts";
 export { countOf as countOfPostings } from "./catalogue/postings.ts";
 export { type RetiredOutline, RetiredSeries, type RetirementAges } from "./catalogue/retired-series.ts";
-export { longHashWords, mixFirst, mixSecond } from "./catalogue/series-hash.ts";
+export { instanceCounterWord, longHashWords, mixFirst, mixSecond } from "./catalogue/series-hash.ts";
 export { refusedSamplesOf } from "./catalogue/series-limits.ts";
 export { SlotSet } from "./catalogue/slot-set.ts";
 export { inTurns, StepBudget, sorted as sortedInTurns } from "./catalogue/turns.ts";

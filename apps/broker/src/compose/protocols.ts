@@ -48,6 +48,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     collided: (collision) => health.collisions.add(collision),
     sawInstance: (hostId) => hosts.node.watch.sawInstance(hostId),
   });
+  const otlpRoute = createMetricsRoute({ ...otlpWrites, metrics: otlp });
   const imports = composeImports(context, core);
   return {
     services: {
@@ -59,7 +60,8 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     routes: {
       "POST /api/v1/write": createRemoteWrite({ ...writesBy(activity.remote_write), haPairs }),
       ...haPairs.routes,
-      "POST /v1/metrics": createMetricsRoute({ ...otlpWrites, metrics: otlp }),
+      "POST /v1/metrics": otlpRoute,
+      "POST /api/v1/otlp/v1/metrics": otlpRoute,
       ...imports.routes,
     },
     activity,

@@ -90,7 +90,10 @@ const zh: Readonly<Record<string, Advice>> = {
   internal_error: { title: "内部错误", remedy: "请在 Broker 的日志中查找该错误，并作为缺陷报告。" },
   content_type: { title: "不支持的内容类型或压缩方式", remedy: "请检查发送端的 URL、编码和压缩方式。" },
   message_too_large: { title: "请求过大", remedy: "请减小批次。" },
-  delta_temporality: { title: "Delta 时间性", remedy: "请将导出器的 temporality 设为 cumulative。" },
+  delta_temporality: {
+    title: "Delta 时间性",
+    remedy: "请将导出器的 temporality 设为 cumulative，或启用 otlp.nativeDeltas。",
+  },
   native_histogram: { title: "原生直方图", remedy: "请升级集群中的所有 Broker。" },
   histogram_invalid: { title: "原生直方图无效", remedy: "请检查发送端的埋点库及其版本。" },
   too_many_buckets: {

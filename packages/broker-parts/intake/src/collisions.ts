@@ -2,6 +2,7 @@ import { decodeSamples, type Fragment, type Sample, seriesKey } from "@mon/store
 import { hostHash } from "@mon/store/driver";
 import {
   hashedSamplesOf,
+  instanceCounterWord,
   isHistogramPart,
   isListed,
   isUnlistedHost,
@@ -11,9 +12,10 @@ import {
   sizeOfSamples,
   withoutPartLabel,
 } from "@mon/store/internal";
+import { AlternatingCounters } from "./alternating-counters.ts";
 import type { Rejection } from "./reason.ts";
 
-/** Samples that had the same series and timestamp, and different values. Only one of them is kept. */
+/** Samples of different senders in one series. Of those that have the same timestamp, only one is kept. */
 export interface Collision {
   readonly hostId: string;
   /** The series as a selector, or only its name, truncated to 200 characters. */
@@ -21,13 +23,23 @@ export interface Collision {
   /** The two values; absent when both samples were in one request, or are histograms. */
   readonly values?: readonly [number, number];
   readonly isHistogram?: boolean;
+  /** Set if the timestamps may differ: how the series was written, and what separates its writers. */
+  readonly explanation?: { readonly how: string; readonly remedy: string };
 }
+
+const alternation: NonNullable<Collision["explanation"]> = {
+  how: "as a counter that keeps falling and returning to its earlier value",
+  remedy:
+    "if several senders write it, give each a label of its own; in OpenTelemetry, set service.instance.id, or add start_time or scope to otlp.streamLabels",
+};
 
 /** Number of remembered samples, which covers about 13 seconds at the maximum rate of comparison. */
 const slots = 262_144;
 /** Target rate at which fragments are compared. It costs a few percent of a core, and the hard limit is twice this rate. */
 const bytesPerSecond = 2_000_000;
 const seriesLengthMax = 200;
+/** How long a collision whose cause is known is reported in preference to later ones. */
+const explainedMs = 120_000;
 
 /** Two views for converting bits to a double. */
 const double = new Float64Array(1);
@@ -35,7 +47,7 @@ const bits = new Int32Array(double.buffer);
 
 /**
  * Detects samples with the same series and timestamp but different values. Stores silently keep the greater value (R4), so this
- * class remembers a hash of the series and timestamp of recent samples, with their values.
+ * class remembers a hash of the series and timestamp of recent samples, with their values. It also detects counters to which senders write in turn.
  *
  * Under load it compares only a share of the fragments. The share is chosen by host and timestamp, so colliding fragments are chosen
  * together. The count is then a lower bound, and senders that keep colliding are still noticed.
@@ -47,6 +59,7 @@ export class Collisions {
   readonly #keys = new Int32Array(4 * slots);
   /** The second half of a slot has the first value seen, or NaN once a collision with it has been counted. */
   readonly #values = new Float64Array(this.#keys.buffer);
+  readonly #counters = new AlternatingCounters();
   #count = 0;
   #last: { readonly collision: Collision; readonly atMs: number } | undefined;
   #secondStartMs = Number.NEGATIVE_INFINITY;
@@ -126,16 +139,17 @@ export class Collisions {
       const first = mixFirst(hasInstance ? timeFirst : hostFirst, hashes[at]!);
       const second = mixSecond(hasInstance ? timeSecond : hostSecond, hashes[at + 1]!);
       const other = this.#remember(first, second, value);
-      if (other === undefined) continue;
+      const alternates =
+        hashes[at + 2] === instanceCounterWord &&
+        this.#counters.add(hashes[at]!, hashes[at + 1]!, timestampMs, value, this.#secondStartMs);
+      if (other === undefined && !alternates) continue;
       samples ??= decodeSamples(fragment.bytes);
       const sample = samples[place]!;
       if (!isListed(sample)) continue;
       const series = seriesKey(withoutPartLabel(sample)).slice(0, seriesLengthMax);
-      this.add({
-        hostId,
-        series,
-        ...(isHistogramPart(sample) ? { isHistogram: true } : { values: [other, value] }),
-      });
+      if (other === undefined) this.add({ hostId, series, explanation: alternation });
+      else if (isHistogramPart(sample)) this.add({ hostId, series, isHistogram: true });
+      else this.add({ hostId, series, values: [other, value] });
     }
   }
 
@@ -157,6 +171,10 @@ export class Collisions {
   /** Counts a collision. Protocols also call this for collisions that they detect themselves. */
   add(collision: Collision): void {
     this.#count++;
+    // A protocol knows the cause of a collision, and the store then detects the same one without it.
+    const isExplained = (one: Collision | undefined): boolean =>
+      (one?.explanation ?? alternation) !== alternation;
+    if (!isExplained(collision) && isExplained(this.recent(explainedMs))) return;
     this.#last = { collision, atMs: this.#monotonicNow() };
   }
 }

@@ -1,4 +1,4 @@
-import { type Fragment, fragmentFromSamples, MemoryStore, ruleHostPrefix } from "@mon/store";
+import { type Fragment, fragmentFromSamples, Kind, MemoryStore, ruleHostPrefix } from "@mon/store";
 import { expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { Collisions, Intake } from "../src/index.ts";
@@ -55,4 +55,19 @@ it("counts names that are translated to the same one in a report", async () => {
   const samples = ["a.b", "a_b"].map((name, value) => ({ name, value }));
   await new Intake({ store, clock, collisions }).submit([{ hostId: "h", timestampMs: clock.now(), samples }]);
   expect([collisions.count, collisions.recent(1)]).toEqual([1, { hostId: "h", series: "a_b" }]);
+});
+
+it.each([
+  ["two senders write it in turn", Kind.counter, [5_000, 10, 5_001, 11, 5_002, 12, 5_002], 1],
+  ["it is reset", Kind.counter, [5_000, 10, 6_000, 0, 7_000, 3, 2, 1], 0],
+  ["it is a gauge", Kind.gauge, [5_000, 10, 5_001, 11, 5_002, 12, 5_002], 0],
+])("judges a counter that falls when %s", (_, kind, values, count) => {
+  const collisions = new Collisions(() => 0);
+  const fragments = values.map((value, i) =>
+    fragmentFromSamples("shop", 1 + i, [{ name: "orders_total", labels: { instance: "a" }, kind, value }]),
+  );
+  // The second time, all samples are retries.
+  collisions.inspect([...fragments, ...fragments]);
+  expect(collisions.count).toBe(count);
+  expect(collisions.recent(1)?.explanation?.how.includes("keeps falling") ?? false).toBe(count > 0);
 });

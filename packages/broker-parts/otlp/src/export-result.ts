@@ -34,7 +34,7 @@ export class ExportResult {
       const { points } = reports[reportIndex]!;
       let count = 0;
       for (const point of sampleIndex === undefined ? points : [points[sampleIndex]!]) {
-        if (point.isDataPoint && !this.#rejected.has(point)) count++;
+        if (point.origin !== undefined && !this.#rejected.has(point)) count++;
         this.#rejected.add(point);
       }
       this.reject(count, `${name || "report"}: ${message}`);

@@ -1,6 +1,7 @@
 import { fromJson, type JsonObject, type JsonValue } from "@bufbuild/protobuf";
 import { JsonReader } from "@mon/proto/check";
 import { type ExportMetricsServiceRequest, ExportMetricsServiceRequestSchema } from "@mon/proto/otlp";
+import { markedJson } from "./invalid-text.ts";
 import { numbersPerElement } from "./request-limits.ts";
 
 /** A 64-bit field whose value is a JSON number that a double may not hold. Quotes inside strings are escaped and do not match. */
@@ -14,7 +15,7 @@ const longInteger = /("(?:intValue|int_value|timeUnixNano|time_unix_nano)"\s*:\s
  * @see https://opentelemetry.io/docs/specs/otlp/#json-protobuf-encoding
  */
 export function requestFromJson(body: Uint8Array, elementsMax: number): ExportMetricsServiceRequest {
-  const reader = new JsonReader(body, elementsMax, numbersPerElement);
+  const reader = new JsonReader(markedJson(body), elementsMax, numbersPerElement);
   reader.skip();
   reader.end();
   const json: JsonValue = JSON.parse(reader.text.replace(longInteger, '$1"$2"'));

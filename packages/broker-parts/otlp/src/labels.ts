@@ -1,6 +1,7 @@
 import { prometheusLabel } from "@mon/intake";
 import type { AnyValue, KeyValue } from "@mon/proto/otlp";
 import type { Label } from "@mon/store";
+import { isInvalidText, readableText } from "./invalid-text.ts";
 
 /** Converts attributes to labels. If several translate to the same name, their values are joined, as OpenTelemetry specifies. */
 export function labelsOf(attributes: readonly KeyValue[], keepsNames: boolean): Map<string, string> {
@@ -13,6 +14,12 @@ export function labelsOf(attributes: readonly KeyValue[], keepsNames: boolean): 
     labels.set(name, before === undefined ? text : `${before};${text}`);
   }
   return labels;
+}
+
+/** Returns the key of the first attribute whose key or value was not UTF-8. */
+export function invalidKeyOf(attributes: readonly KeyValue[]): string | undefined {
+  const invalid = attributes.find(({ key, value }) => isInvalidText(key) || isInvalidText(textOf(value)));
+  return invalid && readableText(invalid.key.slice(0, 128));
 }
 
 /** Returns the labels sorted by name, as stores keep them. */

@@ -8,14 +8,16 @@ import {
   toJsonString,
 } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { checkBinary, MessageError } from "@mon/proto/check";
+import { MessageError } from "@mon/proto/check";
 import {
   type ExportMetricsServiceRequest,
   ExportMetricsServiceRequestSchema,
   ExportMetricsServiceResponseSchema,
   StatusSchema,
 } from "@mon/proto/otlp";
-import { bodyTooLarge, gunzipBody, Reservation, type Route, readBody, stopping } from "@mon/rpc";
+import { bodyTooLarge, Reservation, type Route, readBody, stopping } from "@mon/rpc";
+import { decompressedBody, isBodyEncoding } from "@mon/rpc/internal";
+import { checkedExport } from "./invalid-text.ts";
 import { requestFromJson } from "./json-request.ts";
 import type { MetricsExport } from "./metrics-service.ts";
 import { countRefusal, numbersPerElement, type RequestLimits } from "./request-limits.ts";
@@ -85,9 +87,9 @@ async function bodyOf(request: IncomingMessage, bytesMax: number, reservation: R
   if (sent === undefined) throw bodyTooLarge(bytesMax);
   const encoding = request.headers["content-encoding"] ?? "identity";
   if (encoding === "identity") return sent;
-  if (encoding === "gzip") return await gunzipBody(sent, bytesMax, reservation);
+  if (isBodyEncoding(encoding)) return await decompressedBody(encoding, sent, bytesMax, reservation);
   throw new ConnectError(
-    `content-encoding: expected gzip, got ${encoding.slice(0, 64)}`,
+    `content-encoding: expected gzip or zstd, got ${encoding.slice(0, 64)}`,
     Code.InvalidArgument,
   );
 }
@@ -97,8 +99,7 @@ function messageOf(body: Buffer, format: Format, elementsMax: number): ExportMet
   const schema = ExportMetricsServiceRequestSchema;
   try {
     if (format === "application/json") return requestFromJson(body, elementsMax);
-    checkBinary(schema, body, elementsMax, numbersPerElement);
-    return fromBinary(schema, body);
+    return fromBinary(schema, checkedExport(body, elementsMax, numbersPerElement));
   } catch (error) {
     const isTooLarge = error instanceof MessageError && error.code === "MESSAGE_TOO_LARGE";
     const message = error instanceof Error ? error.message : String(error);

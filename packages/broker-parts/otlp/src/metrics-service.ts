@@ -1,6 +1,12 @@
 import { setImmediate } from "node:timers/promises";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { type DescribeMetrics, HostNames, type ProtocolIntake, type RejectionDetail } from "@mon/intake";
+import {
+  type Collision,
+  type DescribeMetrics,
+  HostNames,
+  type ProtocolIntake,
+  type RejectionDetail,
+} from "@mon/intake";
 import type {
   ExportMetricsServiceRequest,
   ExportMetricsServiceResponse,
@@ -9,6 +15,8 @@ import type {
 import { type Caller, connectionKey, stopping } from "@mon/rpc";
 import { ExportResult } from "./export-result.ts";
 import { type HostReport, type NativePart, partsOf } from "./parts.ts";
+import { SharedSeriesDetector } from "./shared-series.ts";
+import type { StreamLabel } from "./stream.ts";
 import { type HistogramRange, type TranslatedPoint, translate } from "./translate.ts";
 
 /** The settings of the translation. */
@@ -19,6 +27,10 @@ export interface OtlpSettings {
   readonly histogramRanges?: readonly HistogramRange[];
   /** Whether exponential histograms are stored as native histograms. By default they are converted to classic ones. */
   readonly nativeHistograms?: boolean;
+  /** Whether data points with delta temporality are stored as they are. By default they are rejected. */
+  readonly nativeDeltas?: boolean;
+  /** The parts of a stream's identity that become labels. Default none. */
+  readonly streamLabels?: readonly StreamLabel[];
 }
 
 /** Dependencies of {@link MetricsExport}. */
@@ -35,11 +47,10 @@ export interface OtlpDeps {
   readonly settings?: () => OtlpSettings;
   /** Returns whether metrics and attributes keep the names that they are sent with. By default they are translated. */
   readonly keepsNames?: () => boolean;
-  /**
-   * Called for each data point that is translated into another source's series with a different timestamp. The intake cannot
-   * detect such a collision.
-   */
-  readonly collided?: (collision: { readonly hostId: string; readonly series: string }) => void;
+  /** Called for each data point that is translated into the series of another stream. */
+  readonly collided?: (collision: Collision) => void;
+  /** Returns a time in milliseconds that is never set back; by default `performance.now()`. */
+  readonly monotonicNow?: () => number;
   /** Called with the type, help and unit of the metrics of which a data point was stored. */
   readonly describe?: DescribeMetrics;
   /** Called with the host id of each resource that is a process or a pod, before its reports are submitted. */
@@ -55,6 +66,7 @@ const partSamplesMax = 5_000;
 export class MetricsExport {
   readonly #deps: OtlpDeps;
   readonly #hosts = new HostNames();
+  readonly #sharedSeries = new SharedSeriesDetector();
 
   constructor(deps: OtlpDeps) {
     this.#deps = deps;
@@ -76,6 +88,8 @@ export class MetricsExport {
       promoteResourceAttributes = [],
       histogramRanges = [],
       nativeHistograms = false,
+      nativeDeltas = false,
+      streamLabels = [],
     } = deps.settings?.() ?? {};
     const address = caller?.address ?? "";
     const result = new ExportResult();
@@ -85,6 +99,8 @@ export class MetricsExport {
       promoteResourceAttributes,
       histogramRanges,
       nativeHistograms: nativeHistograms && deps.submitHistograms !== undefined,
+      nativeDeltas,
+      streamLabels,
       keepsNames: deps.keepsNames?.() ?? false,
       reject: (reason, count, message, subject) => {
         // A metric without data has no points, but still counts as one rejection.
@@ -92,13 +108,10 @@ export class MetricsExport {
         result.reject(count, message);
       },
       warn: (message) => result.warn(message),
-      collide: ({ hostId, series, message, isSimultaneous }) => {
-        result.warn(message);
-        if (!isSimultaneous && caller?.mayReportFor?.(hostId) !== false) deps.collided?.({ hostId, series });
-      },
     });
+    const inspected = this.#inspected(points, caller, result);
     let isFirst = true;
-    for (const part of partsOf(points, Math.min(partSamplesMax, deps.samplesMax?.() ?? partSamplesMax))) {
+    for (const part of partsOf(inspected, Math.min(partSamplesMax, deps.samplesMax?.() ?? partSamplesMax))) {
       // A submission may resolve without any I/O, and other requests must not wait for all of a large export.
       if (!isFirst) await setImmediate();
       isFirst = false;
@@ -107,6 +120,24 @@ export class MetricsExport {
     }
     deps.describe?.([...result.storedMetrics]);
     return result.response();
+  }
+
+  /** Passes points on, and reports those that share their series with another stream. */
+  *#inspected(
+    points: Iterable<TranslatedPoint>,
+    caller: Caller | undefined,
+    result: ExportResult,
+  ): Generator<TranslatedPoint, void, void> {
+    const inspect = this.#sharedSeries.forRequest(this.#deps.monotonicNow?.() ?? performance.now());
+    for (const point of points) {
+      const shared = caller?.mayReportFor?.(point.resource.hostId) === false ? undefined : inspect(point);
+      if (shared !== undefined) {
+        const { hostId, series, cause, remedy } = shared;
+        result.warn(`${point.origin?.stream.name}: ${cause} collide in ${series}; ${remedy}`);
+        this.#deps.collided?.({ hostId, series, explanation: { how: `from ${cause}`, remedy } });
+      }
+      yield point;
+    }
   }
 
   /** @returns why the part could not be stored now, if so */

@@ -8,7 +8,7 @@ import type {
 const defaultZeroThreshold = 1e-128;
 
 /** Converts an exponential histogram as Prometheus does. The intake lowers a scale that PromQL does not support. */
-export function nativeHistogramOf(point: ExponentialHistogramDataPoint): Histogram {
+export function nativeHistogramOf(point: ExponentialHistogramDataPoint, isDelta: boolean): Histogram {
   const buckets: number[] = [];
   const addPopulated = (side: Buckets | undefined): number[] => {
     const indexes: number[] = [];
@@ -28,7 +28,7 @@ export function nativeHistogramOf(point: ExponentialHistogramDataPoint): Histogr
       positiveIndexes: addPopulated(point.positive),
       negativeIndexes: addPopulated(point.negative),
     },
-    resetHint: ResetHint.unknown,
+    resetHint: isDelta ? ResetHint.gauge : ResetHint.unknown,
     count: Number(point.count),
     sum: point.sum ?? 0,
     zeroCount: Number(point.zeroCount),

@@ -1,6 +1,7 @@
 import { Code, type ConnectError } from "@connectrpc/connect";
 import type { ByteBudget } from "@mon/intake";
 import type { BulkLimits } from "@mon/rpc";
+import { checkedExport } from "./invalid-text.ts";
 import type { OtlpDeps } from "./metrics-service.ts";
 
 /** The limits of an export, which are the same for gRPC and HTTP. */
@@ -44,6 +45,7 @@ export function metricsServiceLimits(limits: RequestLimits): BulkLimits {
     bytesMax: limits.bodyBytesMax,
     elementsMax: () => limits.elementsMax,
     numbersPerElement,
+    checked: (message) => checkedExport(message, limits.elementsMax, numbersPerElement),
     budget: limits.budget,
     refused: (error, address) => countRefusal(limits, error, address),
   };

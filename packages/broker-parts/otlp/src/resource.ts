@@ -1,7 +1,8 @@
 import type { HostNames } from "@mon/intake";
 import type { KeyValue } from "@mon/proto/otlp";
 import { noInstance } from "@mon/store";
-import { labelsOf, setOwnLabel, sortedLabels, textOf } from "./labels.ts";
+import { hashOfText } from "./hashes.ts";
+import { invalidKeyOf, labelsOf, setOwnLabel, sortedLabels, textOf } from "./labels.ts";
 
 /** The attributes that become `job` and `instance`. */
 const serviceKeys: ReadonlySet<string> = new Set([
@@ -43,11 +44,17 @@ export class Resource {
   readonly isInstance: boolean;
   /** The labels of `target_info`; undefined when the resource has nothing besides `job` and `instance`. */
   readonly info: ReadonlyMap<string, string> | undefined;
-  /** Equal for resources that give their series the same labels. */
-  readonly labelsKey: string;
+  readonly hasInstanceId: boolean;
+  /** The key of an attribute that is not UTF-8, and that the host or the labels of every series depend on. */
+  readonly invalidKey: string | undefined;
+  /** The key of an attribute that is not UTF-8, and is therefore missing from `target_info`. */
+  readonly omittedKey: string | undefined;
+  /** A hash of each attribute. */
+  readonly hashesByKey: ReadonlyMap<string, number>;
+  /** A hash of all attributes, in any order. */
+  readonly hash: number;
   /** Equal for resources that have the same `target_info`. */
   readonly infoKey: string;
-  readonly #attributes: readonly KeyValue[];
   readonly #keepsNames: boolean;
   readonly #job: string;
   readonly #instance: string;
@@ -55,12 +62,13 @@ export class Resource {
 
   constructor(attributes: readonly KeyValue[], options: ResourceOptions) {
     const { keepsNames } = options;
-    this.#attributes = attributes;
     this.#keepsNames = keepsNames;
     const textOfKey = (key: string): string =>
       textOf(attributes.find((attribute) => attribute.key === key)?.value);
     const instanceId = textOfKey("service.instance.id");
-    const host = textOfKey("host.name") || textOfKey("host.id");
+    const hostKey = textOfKey("host.name") === "" ? "host.id" : "host.name";
+    const host = textOfKey(hostKey);
+    this.hasInstanceId = instanceId !== "";
     this.#job = [textOfKey("service.namespace"), textOfKey("service.name")]
       .filter((part) => part !== "")
       .join("/");
@@ -73,19 +81,20 @@ export class Resource {
       ((instanceId === "" && identifyingKeys.has(key)) || options.promoteResourceAttributes.includes(key)) &&
       textOf(value) !== "";
     this.#promoted = labelsOf(attributes.filter(isPromoted), keepsNames);
+    this.invalidKey = invalidKeyOf(
+      attributes.filter((one) => serviceKeys.has(one.key) || one.key === hostKey || isPromoted(one)),
+    );
+    this.omittedKey = invalidKeyOf(attributes);
     const info = labelsOf(
-      attributes.filter(({ key }) => !serviceKeys.has(key)),
+      attributes.filter((one) => !serviceKeys.has(one.key) && invalidKeyOf([one]) === undefined),
       keepsNames,
     );
     this.info = info.size === 0 ? undefined : this.#withTarget(info);
-    this.infoKey = JSON.stringify(sortedLabels(info));
-    this.labelsKey = JSON.stringify(sortedLabels(this.labelsOf([])));
-  }
-
-  /** The keys of the attributes that only one of two resources has, or that have different values. */
-  differingKeys(other: Resource): string[] {
-    const [own, others] = [labelsOf(this.#attributes, true), labelsOf(other.#attributes, true)];
-    return [...new Set([...own.keys(), ...others.keys()])].filter((key) => own.get(key) !== others.get(key));
+    this.infoKey = JSON.stringify(sortedLabels(this.info ?? info));
+    this.hashesByKey = new Map(
+      attributes.map(({ key, value }) => [key, hashOfText(textOf(value), hashOfText(key))]),
+    );
+    this.hash = [...this.hashesByKey.values()].reduce((sum, hash) => (sum + hash) | 0, 0);
   }
 
   /** The labels of a data point of this resource. */

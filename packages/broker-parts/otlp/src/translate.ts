@@ -6,22 +6,23 @@ import {
   prometheusName,
 } from "@mon/intake";
 import { observationsProblem } from "@mon/promql/internal-parts";
-import {
-  AggregationTemporality,
-  type ExponentialHistogramDataPoint,
-  type ExportMetricsServiceRequest,
-  type HistogramDataPoint,
-  type Metric,
-  type NumberDataPoint,
-  type SummaryDataPoint,
+import type {
+  ExponentialHistogramDataPoint,
+  ExportMetricsServiceRequest,
+  HistogramDataPoint,
+  KeyValue,
+  Metric,
+  NumberDataPoint,
+  SummaryDataPoint,
 } from "@mon/proto/otlp";
 import { Kind, type Label, type Sample, type ValueBits } from "@mon/store";
 import { type Bucket, explicitBuckets } from "./buckets.ts";
 import { defaultRange, ExponentialLayout, type ValueRange } from "./exponential-buckets.ts";
-import { setOwnLabel, sortedLabels } from "./labels.ts";
+import { isInvalidText, readableText } from "./invalid-text.ts";
+import { invalidKeyOf, setOwnLabel, sortedLabels } from "./labels.ts";
 import { nativeHistogramOf } from "./native-histogram.ts";
 import { Resource, type ResourceOptions } from "./resource.ts";
-import { type NamedMetric, type SharedSeries, sharedSeriesOf } from "./shared-series.ts";
+import { Scope, Stream, type StreamLabel } from "./stream.ts";
 
 /** The samples that one data point, or the `target_info` of a resource, becomes. */
 export interface TranslatedPoint {
@@ -29,11 +30,16 @@ export interface TranslatedPoint {
   readonly timestampMs: number;
   readonly samples: readonly Sample[];
   /** Set instead of samples if the point is stored as a native histogram. */
-  readonly native?: HistogramSeries;
+  readonly native?: HistogramSeries & { readonly series: Pick<Sample, "name" | "labels"> };
   /** The same object for all points of a metric. */
   readonly metadata: MetricMetadata;
-  /** False for `target_info`, which the sender did not send as a data point. */
-  readonly isDataPoint: boolean;
+  /** Absent for `target_info`, which the sender did not send as a data point. */
+  readonly origin?: {
+    readonly stream: Stream;
+    readonly attributes: readonly KeyValue[];
+    /** The start time, with a fraction; 0 if the point has none. */
+    readonly startMs: number;
+  };
 }
 
 /** The range of the buckets of some exponential histograms. */
@@ -42,7 +48,12 @@ export interface HistogramRange extends ValueRange {
   readonly metric: string;
 }
 
-type TranslationFailure = "name_invalid" | "no_data" | "no_value" | "delta_temporality";
+type TranslationFailure =
+  | "name_invalid"
+  | "label_value_invalid"
+  | "no_data"
+  | "no_value"
+  | "delta_temporality";
 
 /** How a request is translated. */
 export interface TranslateOptions extends ResourceOptions {
@@ -50,6 +61,10 @@ export interface TranslateOptions extends ResourceOptions {
   readonly histogramRanges: readonly HistogramRange[];
   /** Whether exponential histograms become native histograms. By default they become classic ones. */
   readonly nativeHistograms?: boolean;
+  /** Whether deltas are stored as they are. By default they are rejected. */
+  readonly nativeDeltas?: boolean;
+  /** The parts of a stream's identity that become labels. Default none. */
+  readonly streamLabels?: readonly StreamLabel[];
   /** Called for data points that cannot be translated. For a metric without data, `points` is 0. */
   readonly reject: (
     reason: TranslationFailure,
@@ -59,8 +74,6 @@ export interface TranslateOptions extends ResourceOptions {
   ) => void;
   /** Called when data is stored, but not as the sender expects. */
   readonly warn: (message: string) => void;
-  /** Called for each data point that is written to the series of another metric or resource of the request. */
-  readonly collide: (shared: SharedSeries) => void;
 }
 
 type DataPoint = NumberDataPoint | HistogramDataPoint | ExponentialHistogramDataPoint | SummaryDataPoint;
@@ -82,97 +95,71 @@ export function* translate(
   { resourceMetrics }: ExportMetricsServiceRequest,
   options: TranslateOptions,
 ): Generator<TranslatedPoint, void, void> {
-  const resources = resourceMetrics.map(({ resource: sent, scopeMetrics }) => {
-    const resource = new Resource(sent?.attributes ?? [], options);
-    const metrics = scopeMetrics.flatMap((scope) => scope.metrics);
-    return {
-      resource,
-      translators: metrics.map((metric) => new MetricTranslator(metric, resource, options)),
-    };
-  });
-  for (const shared of sharedSeriesOf(resources.flatMap(({ translators }) => translators)))
-    options.collide(shared);
   // A batch of the Collector repeats a resource, often with the same timestamp.
   const infoKeys = new Set<string>();
-  for (const { resource, translators } of resources) {
+  for (const { resource: sent, scopeMetrics } of resourceMetrics) {
+    const resource = new Resource(sent?.attributes ?? [], options);
     let timestampMs = 0;
-    for (const translator of translators) {
-      for (const point of translator.points()) {
-        timestampMs = Math.max(timestampMs, point.timestampMs);
-        yield point;
+    for (const ofScope of scopeMetrics) {
+      const scope = new Scope(ofScope);
+      for (const metric of ofScope.metrics) {
+        const stream = new Stream(metric, scope, resource, options);
+        for (const point of new MetricTranslator(metric, stream, options).points()) {
+          timestampMs = Math.max(timestampMs, point.timestampMs);
+          yield point;
+        }
       }
     }
-    if (timestampMs === 0 || resource.info === undefined) continue;
+    if (timestampMs === 0) continue;
+    if (resource.omittedKey !== undefined)
+      options.warn(`target_info lacks the attribute ${resource.omittedKey}, because it is not UTF-8`);
+    if (resource.info === undefined) continue;
     const labels = sortedLabels(resource.info);
     const key = `${timestampMs} ${resource.infoKey}`;
     if (infoKeys.has(key)) continue;
     infoKeys.add(key);
     const samples = [{ name: targetInfo.name, labels, kind: Kind.gauge, value: 1, flags: 0 }];
-    yield { resource, timestampMs, samples, metadata: targetInfo, isDataPoint: false };
+    yield { resource, timestampMs, samples, metadata: targetInfo };
   }
 }
 
 /** Translates the data points of one metric. */
-class MetricTranslator implements NamedMetric {
-  readonly metric: Metric;
-  readonly resource: Resource;
+class MetricTranslator {
+  readonly #metric: Metric;
+  readonly #stream: Stream;
   readonly #options: TranslateOptions;
   readonly #metadata: MetricMetadata;
 
-  constructor(metric: Metric, resource: Resource, options: TranslateOptions) {
-    this.metric = metric;
-    this.resource = resource;
+  constructor(metric: Metric, stream: Stream, options: TranslateOptions) {
+    this.#metric = metric;
+    this.#stream = stream;
     this.#options = options;
-    this.#metadata = metadataOf(metric, options.keepsNames);
-  }
-
-  get name(): string {
-    return this.#metadata.name;
+    const metadata = metadataOf(metric, options.keepsNames);
+    // As in Prometheus, a delta keeps the name of a counter, but not its type.
+    this.#metadata = stream.isDelta ? { ...metadata, type: "unknown" } : metadata;
   }
 
   *points(): Generator<TranslatedPoint, void, void> {
-    const { name, data } = this.metric;
-    const reject = (reason: TranslationFailure, points: number, message: string): void =>
-      this.#options.reject(reason, points, message, { hostId: this.resource.hostId, name });
+    const { data } = this.#metric;
     if (data.value === undefined) {
-      reject("no_data", 0, `${name}: the metric has no data of a known type`);
+      this.#reject("no_data", 0, "the metric has no data of a known type");
       return;
     }
     const { length } = data.value.dataPoints;
-    if (length === 0) return;
-    // Histograms without a name would all be stored as `_bucket`.
-    if (this.name === "") {
-      reject(
-        "name_invalid",
-        length,
-        `expected a metric name with an ASCII letter or digit, got ${JSON.stringify(name)}`,
-      );
-      return;
-    }
-    if (
-      "aggregationTemporality" in data.value &&
-      data.value.aggregationTemporality === AggregationTemporality.DELTA
-    ) {
-      reject(
-        "delta_temporality",
-        length,
-        `${name}: its temporality is delta; set the exporter's to cumulative`,
-      );
-      return;
-    }
+    if (length === 0 || this.#rejectsAll(length)) return;
     switch (data.case) {
       case "gauge":
       case "sum":
-        for (const point of data.value.dataPoints) {
+        for (const point of this.#valid(data.value.dataPoints)) {
           if (point.value.case !== undefined || hasEnded(point)) yield this.#number(point);
-          else reject("no_value", 1, `${name}: a data point has neither asDouble nor asInt`);
+          else this.#reject("no_value", 1, "a data point has neither asDouble nor asInt");
         }
         break;
       case "summary":
-        for (const point of data.value.dataPoints) yield this.#summary(point);
+        for (const point of this.#valid(data.value.dataPoints)) yield this.#summary(point);
         break;
       case "histogram":
-        for (const point of data.value.dataPoints) {
+        for (const point of this.#valid(data.value.dataPoints)) {
           // A point that ends its series needs no counts.
           const counts = hasEnded(point) ? point.explicitBounds.map(() => 0n) : point.bucketCounts;
           yield this.#histogram(point, explicitBuckets(counts, point.explicitBounds));
@@ -180,17 +167,59 @@ class MetricTranslator implements NamedMetric {
         break;
       case "exponentialHistogram":
         if (this.#options.nativeHistograms)
-          for (const point of data.value.dataPoints) yield this.#nativeHistogram(point);
-        else yield* this.#exponentialHistograms(data.value.dataPoints);
+          for (const point of this.#valid(data.value.dataPoints)) yield this.#nativeHistogram(point);
+        else yield* this.#exponentialHistograms(this.#valid(data.value.dataPoints));
         break;
       default:
         data satisfies never;
     }
   }
 
+  /** Rejects all data points if the metric itself cannot be stored. */
+  #rejectsAll(points: number): boolean {
+    const { name, unit } = this.#metric;
+    const { invalidKey, isDelta } = this.#stream;
+    // Histograms without a name would all be stored as `_bucket`.
+    if (this.#metadata.name === "")
+      this.#reject(
+        "name_invalid",
+        points,
+        `expected a metric name with an ASCII letter or digit, got ${JSON.stringify(name)}`,
+      );
+    else if (isInvalidText(name + unit))
+      this.#reject("name_invalid", points, "its name or unit is not UTF-8");
+    else if (invalidKey !== undefined)
+      this.#reject("label_value_invalid", points, `the attribute ${invalidKey} is not UTF-8`);
+    else if (isDelta && this.#options.nativeDeltas !== true)
+      this.#reject(
+        "delta_temporality",
+        points,
+        "its temporality is delta; set the exporter's to cumulative, or set otlp.nativeDeltas",
+      );
+    else return false;
+    return true;
+  }
+
+  /** Rejects the data points that have an attribute that is not UTF-8. @returns the others */
+  #valid<Point extends DataPoint>(points: readonly Point[]): Point[] {
+    return points.filter(({ attributes }) => {
+      const key = invalidKeyOf(attributes);
+      if (key !== undefined) this.#reject("label_value_invalid", 1, `the attribute ${key} is not UTF-8`);
+      return key === undefined;
+    });
+  }
+
+  #reject(reason: TranslationFailure, points: number, problem: string): void {
+    const name = readableText(this.#metric.name);
+    this.#options.reject(reason, points, `${name || "metric"}: ${problem}`, {
+      hostId: this.#stream.resource.hostId,
+      name,
+    });
+  }
+
   #number(point: NumberDataPoint): TranslatedPoint {
     const { name, type } = this.#metadata;
-    const labels = sortedLabels(this.resource.labelsOf(point.attributes));
+    const labels = sortedLabels(this.#stream.labelsOf(point));
     const kind = type === "counter" ? Kind.counter : Kind.gauge;
     return this.#translated(point, [{ name, labels, kind, value: Number(point.value.value), flags: 0 }]);
   }
@@ -212,22 +241,22 @@ class MetricTranslator implements NamedMetric {
   }
 
   #nativeHistogram(point: ExponentialHistogramDataPoint): TranslatedPoint {
-    const series = { name: this.name, labels: sortedLabels(this.resource.labelsOf(point.attributes)) };
+    const series = { name: this.#metadata.name, labels: sortedLabels(this.#stream.labelsOf(point)) };
     if (hasEnded(point))
       return this.#translated(point, [{ ...series, kind: Kind.unspecified, value: 0, flags: 0 }]);
     const translated = this.#translated(point, []);
-    const histogram = nativeHistogramOf(point);
+    const histogram = nativeHistogramOf(point, this.#stream.isDelta);
     const message = observationsProblem(histogram);
     const sent =
       message === undefined ? { histogram } : { fault: { reason: "histogram_invalid", message } as const };
     const samples = [{ timestampMs: translated.timestampMs, ...sent }];
-    return { ...translated, native: { hostId: this.resource.hostId, series, samples } };
+    return { ...translated, native: { hostId: this.#stream.resource.hostId, series, samples } };
   }
 
   *#exponentialHistograms(
     points: readonly ExponentialHistogramDataPoint[],
   ): Generator<TranslatedPoint, void, void> {
-    const { name, unit } = this.metric;
+    const { name, unit } = this.#metric;
     const layout = new ExponentialLayout(
       this.#options.histogramRanges.find(({ metric }) => matchesGlob(metric, name)) ??
         defaultRange(prometheusName({ name, unit, kind: Kind.unspecified })),
@@ -258,7 +287,7 @@ class MetricTranslator implements NamedMetric {
 
   /** The labels of a point, without and with the label `name` that tells its buckets or quantiles apart. */
   #labelsAround(point: DataPoint, name: string): { labels: Label[]; labelsWith(value: string): Label[] } {
-    const byName = this.resource.labelsOf(point.attributes);
+    const byName = this.#stream.labelsOf(point);
     setOwnLabel(byName, name, "");
     const all = sortedLabels(byName);
     const index = all.findIndex((label) => label.name === name);
@@ -266,14 +295,22 @@ class MetricTranslator implements NamedMetric {
   }
 
   #translated(point: DataPoint, samples: readonly Sample[]): TranslatedPoint {
+    const stream = this.#stream;
+    const stored = stream.isDelta
+      ? samples.map((sample) => ({ ...sample, kind: Kind.unspecified }))
+      : samples;
     return {
-      resource: this.resource,
+      resource: this.#stream.resource,
       timestampMs: Number(point.timeUnixNano / 1_000_000n),
       samples: hasEnded(point)
-        ? samples.map((sample) => ({ ...sample, value: Number.NaN, nan: staleMarker }))
-        : samples,
+        ? stored.map((sample) => ({ ...sample, value: Number.NaN, nan: staleMarker }))
+        : stored,
       metadata: this.#metadata,
-      isDataPoint: true,
+      origin: {
+        stream,
+        attributes: point.attributes,
+        startMs: Number(point.startTimeUnixNano / 1_000n) / 1_000,
+      },
     };
   }
 }
@@ -287,7 +324,7 @@ function metadataOf({ name, unit, description, data }: Metric, keepsNames: boole
   return {
     name: keepsNames ? name : prometheusName({ name, unit, kind }),
     type,
-    help: description,
+    help: readableText(description),
     unit: spelledUnit,
   };
 }

@@ -12,17 +12,15 @@ async function exported(request: ExportMetricsServiceRequest) {
   const clock = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
   const { submit } = new Intake({ store, clock }).forProtocol({ samplesMax: 4, labelsMax: 4 });
   const described: MetricMetadata[] = [];
-  const collided: string[] = [];
   const exports = new MetricsExport({
     submit,
     draining: new AbortController().signal,
     samplesMax: () => 4,
     rejected() {},
-    collided: ({ series }) => collided.push(series),
     describe: (metadata) => described.push(...metadata),
   });
   const { partialSuccess } = await exports.take(request, undefined);
-  return { partialSuccess, described, collided, series: (await store.stats()).series };
+  return { partialSuccess, described, series: (await store.stats()).series };
 }
 
 const web = { "service.name": "web" };
@@ -71,28 +69,4 @@ it("describes the metrics that it has stored", async () => {
     { name: "sent_bytes_total", type: "counter", help: "", unit: "bytes" },
     { name: "open", type: "gauge", help: "", unit: "" },
   ]);
-});
-
-it("reports points that translation puts into one series, also at different timestamps", async () => {
-  const later = { timeUnixNano: timeUnixNano + 1_000_000n };
-  const names = await exported(requestOf([web, [histogram("a.b"), histogram("a_b", later)]]));
-  expect(names).toMatchObject({
-    partialSuccess: { errorMessage: "a.b and a_b collide as a_b: rename one, or set intake.keepNames" },
-    collided: ['a_b{instance="(none)",job="web"}'],
-  });
-  const [one, two] = [
-    { ...web, zone: "1" },
-    { ...web, zone: "2" },
-  ];
-  expect(await exported(requestOf([one, [histogram("m")]], [two, [histogram("m", later)]]))).toMatchObject({
-    partialSuccess: { errorMessage: expect.stringContaining("m: resources that differ in zone collide") },
-    collided: [expect.any(String)],
-  });
-  // Neither a later point of the same source nor a point with other attributes collides.
-  const apart = requestOf(
-    [one, [histogram("m")]],
-    [one, [histogram("m", later)]],
-    [two, [gauge("m", { a: "1" })]],
-  );
-  expect(await exported(apart)).toMatchObject({ partialSuccess: undefined, collided: [] });
 });

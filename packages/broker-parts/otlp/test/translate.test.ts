@@ -1,4 +1,6 @@
+import { ResetHint } from "@mon/promql/histograms";
 import { AggregationTemporality } from "@mon/proto/otlp";
+import { Kind } from "@mon/store";
 import { expect, it } from "vitest";
 import {
   type Attributes,
@@ -120,7 +122,11 @@ it("does not store deltas, and says what to set", () => {
   ]);
   expect([points, ...rejections]).toEqual([
     [],
-    ["delta_temporality", 2, "requests: its temporality is delta; set the exporter's to cumulative"],
+    [
+      "delta_temporality",
+      2,
+      "requests: its temporality is delta; set the exporter's to cumulative, or set otlp.nativeDeltas",
+    ],
   ]);
 });
 
@@ -146,4 +152,37 @@ it("rejects a metric of whose name nothing is left", () => {
   expect(translated([gauge("温度", {})]).rejections).toEqual([
     ["name_invalid", 1, expect.stringContaining('"温度"')],
   ]);
+});
+
+it("stores deltas as they are on request, with the name of a counter but without its type", () => {
+  const aggregationTemporality = AggregationTemporality.DELTA;
+  const dataPoints = [{ timeUnixNano, value: { case: "asInt" as const, value: 3n } }];
+  const metrics: MetricInit[] = [
+    {
+      name: "orders",
+      data: { case: "sum", value: { aggregationTemporality, isMonotonic: true, dataPoints } },
+    },
+    {
+      name: "wait",
+      data: {
+        case: "exponentialHistogram",
+        value: { aggregationTemporality, dataPoints: [{ timeUnixNano }] },
+      },
+    },
+  ];
+  const { points } = translatedRequest(requestOf([{}, metrics]), {
+    nativeDeltas: true,
+    nativeHistograms: true,
+  });
+  expect(points).toMatchObject([
+    { metadata: { type: "unknown" }, samples: [{ name: "orders_total", kind: Kind.unspecified, value: 3 }] },
+    { metadata: { type: "unknown" }, native: { samples: [{ histogram: { resetHint: ResetHint.gauge } }] } },
+  ]);
+});
+
+it("gives each instance its target_info, although their other attributes are equal", () => {
+  const replica = (id: string) =>
+    [{ "service.instance.id": id, zone: "a" }, [gauge("m", {})] as MetricInit[]] as const;
+  const { samples } = translatedRequest(requestOf(replica("1"), replica("2")));
+  expect(Object.keys(samples).filter((series) => series.startsWith("target_info"))).toHaveLength(2);
 });

@@ -15,7 +15,7 @@ import { checkBinary, MessageError, messageFromJson } from "@mon/proto/check";
 import { frameHeadBytes } from "@mon/proto/frames";
 import { connectionKey } from "./connection.ts";
 import { withLongJson } from "./long-answers.ts";
-import { bodyTooLarge, gunzipBody, readChunks } from "./read-body.ts";
+import { bodyTooLarge, decompressedBody, isBodyEncoding, readChunks } from "./read-body.ts";
 import { Reservation } from "./reservation.ts";
 
 /** The size limits of a message. */
@@ -32,6 +32,8 @@ export interface BulkLimits extends MessageLimits {
   readonly budget: ByteBudget;
   /** How many numbers in a list count as one element; see {@link checkBinary}. */
   readonly numbersPerElement: number;
+  /** Replaces {@link checkBinary}. @returns the bytes to decode */
+  readonly checked?: (message: Uint8Array) => Uint8Array;
   /** Called with the error and the caller's address of each call whose message does not reach the method. */
   readonly refused: (error: ConnectError, address?: string) => void;
 }
@@ -77,6 +79,7 @@ export function checkedHandler(
     if (isJson) request.contextValues?.set(decodedKey, decoded);
     const check: Check = async (message) => {
       try {
+        if (!isJson && bulk?.checked !== undefined) return bulk.checked(message);
         if (!isJson) {
           checkBinary(handler.method.input, message, limits.elementsMax(), bulk?.numbersPerElement);
           return message;
@@ -97,13 +100,15 @@ export function checkedHandler(
     const refused = (error: ConnectError): void =>
       bulk.refused(error, request.contextValues?.get(connectionKey).caller?.address);
     // Connect sends this error itself, and reads nothing.
-    if (encoding !== "identity" && encoding !== compressionGzip.name)
+    if (encoding !== "identity" && !isBodyEncoding(encoding))
       refused(new ConnectError(`unknown compression ${encoding}`, Code.Unimplemented));
     using reservation = new Reservation(bulk.budget);
     const body = reserved(piecesOf(request), limits.bytesMax, reservation);
+    const name = isBodyEncoding(encoding) ? encoding : "gzip";
     const checked = checkRequest({ ...request, body }, limits.bytesMax, check, {
       ...compressionGzip,
-      decompress: (bytes, bytesMax) => gunzipBody(bytes, bytesMax, reservation),
+      name,
+      decompress: (bytes, bytesMax) => decompressedBody(name, bytes, bytesMax, reservation),
     });
     return await handler({ ...checked, body: reportingErrors(piecesOf(checked), refused) });
   };
@@ -153,11 +158,11 @@ function checkWhole(
   request: UniversalServerRequest,
   bytesMax: number,
   check: Check,
-  gzip: Compression,
+  supported: Compression,
 ): UniversalServerRequest {
   const header = new Headers(request.header);
   const encoding = header.get("content-encoding");
-  const compression = compressionOf(encoding, gzip);
+  const compression = compressionOf(encoding, supported);
   // The body that Connect receives has a different length, and is not compressed.
   header.delete("content-length");
   if (compression !== undefined) {
@@ -177,20 +182,22 @@ function checkEnvelopes(
   request: UniversalServerRequest,
   bytesMax: number,
   check: Check,
-  gzip: Compression,
+  supported: Compression,
 ): UniversalServerRequest {
-  const { header } = request;
+  const header = new Headers(request.header);
   const compression = compressionOf(
     header.get("grpc-encoding") ?? header.get("connect-content-encoding"),
-    gzip,
+    supported,
   );
+  // Connect would refuse another encoding, although it receives the messages decompressed.
+  if (compression !== undefined && compression.name !== compressionGzip.name) header.delete("grpc-encoding");
   const read = async function* (): AsyncGenerator<Uint8Array> {
     for await (const sent of transformSplitEnvelope(bytesMax)(piecesOf(request))) {
       const { flags, data } = await envelopeDecompress(sent, compression ?? null, bytesMax);
       yield encodeEnvelope(flags, await check(data));
     }
   };
-  return { ...request, body: read() };
+  return { ...request, header, body: read() };
 }
 
 /** The cast is safe because the body of a Node request is always a stream of bytes. */
@@ -198,9 +205,9 @@ function piecesOf({ body }: UniversalServerRequest): AsyncIterable<Uint8Array> {
   return body as AsyncIterable<Uint8Array>;
 }
 
-/** Only gzip is supported. Connect refuses other encodings without reading the body. */
-function compressionOf(encoding: string | null, gzip: Compression): Compression | undefined {
-  return encoding === gzip.name ? gzip : undefined;
+/** Connect refuses other encodings without reading the body. */
+function compressionOf(encoding: string | null, supported: Compression): Compression | undefined {
+  return encoding === supported.name ? supported : undefined;
 }
 
 /** Converts a `MessageError` into the error for the caller. Other errors are returned unchanged. */

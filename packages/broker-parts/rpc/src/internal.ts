@@ -11,4 +11,5 @@ export {
   peersOf,
 } from "./peer-calls.ts";
 export { type MemberGate, servePeers } from "./peer-service.ts";
+export { decompressedBody, isBodyEncoding } from "./read-body.ts";
 export type { RouteCall } from "./routes.ts";

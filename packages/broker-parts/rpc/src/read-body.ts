@@ -1,11 +1,13 @@
 import type { IncomingMessage } from "node:http";
-import { createGunzip } from "node:zlib";
+import { createGunzip, createZstdDecompress } from "node:zlib";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { freeChunk } from "./free-chunk.ts";
 import type { Reservation } from "./reservation.ts";
 
 /** The size of the chunks in which data is decompressed and reserved. */
-const gunzipChunkBytes = 65_536;
+const chunkSize = 65_536;
+/** Senders write one zstd frame, or a few. Each takes a decompressor of its own. */
+const framesMax = 1_024;
 
 /**
  * Reads the body of a request.
@@ -62,19 +64,51 @@ export async function readChunks<Chunk extends Uint8Array>(
  * @throws {ConnectError} RESOURCE_EXHAUSTED for more than `bytesMax` bytes of output, INVALID_ARGUMENT for data that is not gzip,
  *   UNAVAILABLE when the reservation gets no room
  */
-export async function gunzipBody(
+export function gunzipBody(
   compressed: Uint8Array,
   bytesMax: number,
   reservation: Reservation,
 ): Promise<Buffer<ArrayBuffer>> {
-  if (compressed.length === 0) return Buffer.alloc(0);
-  const output: AsyncIterable<Buffer> = createGunzip({ chunkSize: gunzipChunkBytes }).end(compressed);
-  const read = await readChunks(output, bytesMax, reservation).catch((error: Error) => {
-    if (error instanceof ConnectError) throw error;
-    throw new ConnectError(`the body is not gzip: ${error.message}`, Code.InvalidArgument);
-  });
+  return decompressedBody("gzip", compressed, bytesMax, reservation);
+}
+
+/** Whether {@link decompressedBody} supports an encoding. */
+export function isBodyEncoding(encoding: string | null): encoding is "gzip" | "zstd" {
+  return encoding === "gzip" || encoding === "zstd";
+}
+
+/** As {@link gunzipBody}, for gzip or zstd. */
+export async function decompressedBody(
+  encoding: "gzip" | "zstd",
+  compressed: Uint8Array,
+  bytesMax: number,
+  reservation: Reservation,
+): Promise<Buffer<ArrayBuffer>> {
+  const read = await readChunks(decompressed(encoding, compressed), bytesMax, reservation).catch(
+    (error: Error) => {
+      if (error instanceof ConnectError) throw error;
+      throw new ConnectError(`the body is not ${encoding}: ${error.message}`, Code.InvalidArgument);
+    },
+  );
   if (read === undefined) throw bodyTooLarge(bytesMax);
   return Buffer.concat(read.chunks, read.length);
+}
+
+async function* decompressed(
+  encoding: "gzip" | "zstd",
+  compressed: Uint8Array,
+): AsyncGenerator<Buffer, void, void> {
+  if (encoding === "gzip") {
+    if (compressed.length > 0) yield* createGunzip({ chunkSize }).end(compressed);
+    return;
+  }
+  // Node's decompressor ignores what follows the first frame.
+  for (let at = 0, frames = 0; at < compressed.length; frames++) {
+    if (frames === framesMax) throw new Error(`expected at most ${framesMax} frames, got more`);
+    const frame = createZstdDecompress({ chunkSize }).end(compressed.subarray(at));
+    yield* frame;
+    at += frame.bytesWritten;
+  }
 }
 
 /** The error for a body that has more than `bytesMax` bytes, before or after decompression. */

@@ -1,4 +1,5 @@
 /** Hashes of encoded series. They are never stored, and they do not resist deliberate collisions. */
+import { Kind } from "../sample/sample.ts";
 import { tag } from "../sample/tag.ts";
 import { fieldEnd } from "../sample/wire-walk.ts";
 import { instanceValueFieldIn } from "./series-limits.ts";
@@ -34,6 +35,10 @@ function hashOf(view: DataView, start: number, end: number, seed: number): numbe
  * its kind and flags, which is never 0, and is odd if the series has a label `instance`.
  */
 export const longHashWords = 3;
+
+/** The third word of the long hash of a counter that has a label `instance` and no flags. */
+export const instanceCounterWord: number =
+  (restHash(new DataView(Uint8Array.of(tag.kind, Kind.counter).buffer), 0, 2) << 2) | 3;
 
 /** Encoded text, and a view of the same memory. */
 interface Texts {

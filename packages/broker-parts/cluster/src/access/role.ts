@@ -62,6 +62,7 @@ const routes: readonly (readonly [operation: string, Allowed])[] = [
   ["PATCH /api/v1/hosts/{key}", operators],
   ["POST /api/v1/write", agents],
   ["POST /v1/metrics", agents],
+  ["POST /api/v1/otlp/v1/metrics", agents],
   ["POST /api/v1/import", agents],
   ["POST /api/v1/import/native", agents],
   ["POST /api/v1/import/prometheus", agents],

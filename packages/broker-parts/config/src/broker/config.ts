@@ -194,6 +194,8 @@ export interface BrokerConfig {
     readonly promoteResourceAttributes: readonly string[];
     readonly histogramRanges: readonly HistogramRangeRule[];
     readonly nativeHistograms?: boolean;
+    readonly nativeDeltas?: boolean;
+    readonly streamLabels?: readonly ("scope" | "unit" | "type" | "start_time")[];
   };
   readonly limits: {
     readonly messageBytesMax: number;

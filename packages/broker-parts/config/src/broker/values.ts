@@ -146,6 +146,11 @@ export const unitRule: z.ZodType<UnitRule> = z.strictObject(
 const attribute = { error: "the name of a resource attribute, such as service.version" };
 export const attributeName: z.ZodType<string> = z.string(attribute).regex(/^[\p{L}_]\S{0,1023}$/u, attribute);
 
+export const streamLabel: z.ZodType<"scope" | "unit" | "type" | "start_time"> = z.enum(
+  ["scope", "unit", "type", "start_time"],
+  { error: "scope, unit, type or start_time" },
+);
+
 const label = { error: "a label name other than __name__" };
 export const labelName: z.ZodType<string> = z
   .string(label)

@@ -66,7 +66,6 @@ export function translated(
       promoteResourceAttributes: [],
       histogramRanges: [],
       keepsNames: false,
-      collide: ({ message }) => warnings.push(message),
       reject: (reason, points, message) => rejections.push([reason, points, message]),
       warn: (message) => warnings.push(message),
       ...options,

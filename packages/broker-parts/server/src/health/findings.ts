@@ -155,15 +155,19 @@ function collisionFindings({ collisions }: HealthFacts): Finding[] {
   const { count, last } = collisions;
   const withoutValues = last.isHistogram ? "with different histograms" : "twice in one request";
   const how = last.values === undefined ? withoutValues : `with the values ${last.values.join(" and ")}`;
-  // The sender chose the series, and the summary is printed on terminals.
-  const series = last.series.replace(/\p{C}/gu, "?");
+  // The sender chose the series and its attributes, and the summary is printed on terminals.
+  const latest = `${last.series} of ${last.hostId} ${last.explanation?.how ?? how}`.replace(/\p{C}/gu, "?");
   return [
     {
       kind: "samples_collide",
       severity: "notice",
-      summary: `${count} ${count === 1 ? "sample" : "samples"} collided, most recently ${series} of ${last.hostId} ${how}`,
-      meaning: "a series keeps one value for each timestamp",
+      summary: `${count} ${count === 1 ? "sample" : "samples"} collided, most recently ${latest}`,
+      meaning:
+        last.explanation === undefined
+          ? "a series keeps one value for each timestamp"
+          : "the values of several senders alternate in one series, which makes its rates wrong",
       remedy:
+        last.explanation?.remedy ??
         "give each sender a label of its own; if different names are translated to this one, rename one or set intake.keepNames",
       brokerIds: [],
     },

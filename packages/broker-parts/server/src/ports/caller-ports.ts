@@ -110,7 +110,7 @@ export interface CallerPortNumbers {
   readonly otlpHttpPort?: number | undefined;
 }
 
-const otlpRoute = "POST /v1/metrics";
+const otlpRoutes = ["POST /v1/metrics", "POST /api/v1/otlp/v1/metrics"];
 const reportPath = `/${MonitorService.typeName}/${MonitorService.method.report.name}`;
 const pushPath = `/${MonitorService.typeName}/${MonitorService.method.push.name}`;
 
@@ -243,7 +243,9 @@ export class CallerPorts {
         refusedName,
         refusedAtLimit,
         descriptors,
-        routes: Object.fromEntries(Object.entries(routes).filter(([operation]) => operation === otlpRoute)),
+        routes: Object.fromEntries(
+          Object.entries(routes).filter(([operation]) => otlpRoutes.includes(operation)),
+        ),
       },
       limits,
       tls,

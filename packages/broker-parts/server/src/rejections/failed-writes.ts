@@ -12,6 +12,7 @@ const protocols: ReadonlyMap<string, string> = new Map([
   ["mon.v1.MonitorService/Push", "mon"],
   ["POST /api/v1/write", "remote_write"],
   ["POST /v1/metrics", "otlp"],
+  ["POST /api/v1/otlp/v1/metrics", "otlp"],
   ["opentelemetry.proto.collector.metrics.v1.MetricsService/Export", "otlp"],
   ["POST /api/v1/import", "import"],
   ["POST /api/v1/import/native", "import"],

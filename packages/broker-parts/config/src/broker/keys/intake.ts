@@ -3,7 +3,15 @@ import type { Keys } from "../../schema.ts";
 import { day, GiB, KiB, MiB, minute, second } from "../../units.ts";
 import { boolean, bytes, duration, integer, list, oneOf, text } from "../../value-type.ts";
 import type { BrokerConfig } from "../config.ts";
-import { attributeName, histogramRangeRule, labelName, policy, rangeRule, unitRule } from "../values.ts";
+import {
+  attributeName,
+  histogramRangeRule,
+  labelName,
+  policy,
+  rangeRule,
+  streamLabel,
+  unitRule,
+} from "../values.ts";
 
 /** How reports are validated and batched. */
 export const intakeKeys: Keys<BrokerConfig["intake"]> = {
@@ -106,6 +114,18 @@ export const otlpKeys: Keys<NonNullable<BrokerConfig["otlp"]>> = {
     restart: false,
     description:
       "Stores exponential histograms as native histograms, instead of converting them to classic buckets.",
+  }),
+  nativeDeltas: key(boolean(), {
+    default: false,
+    restart: false,
+    description:
+      "Stores data points with delta temporality as they are, instead of rejecting them. Query them with `sum_over_time`.",
+  }),
+  streamLabels: key(list(streamLabel, { of: "parts of a stream's identity", itemsMax: 4 }), {
+    default: [],
+    restart: false,
+    description:
+      "What else becomes a label, to separate streams that collide: `scope`, `unit`, `type`, or `start_time` for senders without `service.instance.id`. A change starts new series.",
   }),
 };
 
