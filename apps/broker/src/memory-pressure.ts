@@ -1,4 +1,5 @@
 import { memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
+import { alignedInterval } from "@mon/runtime/internal";
 import { beginReturningCollection } from "./garbage-collection.ts";
 
 /** The process is under pressure above this fraction of its memory limit. The rest is for peaks and the page cache. */
@@ -51,7 +52,7 @@ export class MemoryPressure {
 /** Checks the memory of this process regularly, and starts a collection when it is under pressure. */
 export function returnMemoryUnderPressure(): void {
   const pressure = new MemoryPressure(memoryLimitBytes());
-  setInterval(() => {
+  alignedInterval(() => {
     if (pressure.shouldCollect(privateMemoryBytes())) beginReturningCollection();
-  }, checkMs).unref();
+  }, checkMs);
 }

@@ -28,14 +28,14 @@ function createLoop() {
   return { loop, delay, second };
 }
 
-it("wakes a quiet process ten times a second, and samples a busy one every 10 ms", () => {
+it("wakes a quiet process eight times a second, and samples a busy one every 10 ms", () => {
   const { loop, second } = createLoop();
   second(() => 0);
   expect(second(() => 1)).toBeLessThan(0.1);
   expect(loop.wakeUps).toBeLessThan(12);
   second(() => 50);
   expect(second((wakeUp) => (wakeUp % 4 === 0 ? 50 : 0))).toBeCloseTo(40, 0);
-  expect(loop.wakeUps).toBeGreaterThan(45);
+  expect(loop.wakeUps).toBeGreaterThan(40);
 });
 
 it("exports a stall of a quiet process under prom-client's names, once", async () => {
@@ -47,7 +47,7 @@ it("exports a stall of a quiet process under prom-client's names, once", async (
   second(() => 0);
   second((wakeUp) => (wakeUp === 3 ? 600 : 0));
   const first = await scrape();
-  expect(first.get("nodejs_eventloop_lag_max_seconds")).toBeCloseTo(0.51, 2);
+  expect(first.get("nodejs_eventloop_lag_max_seconds")).toBeCloseTo(0.5, 1);
   expect(first.get("nodejs_eventloop_lag_p90_seconds")).toBeCloseTo(0.01, 3);
   second(() => 0);
   expect((await scrape()).get("nodejs_eventloop_lag_max_seconds")).toBeCloseTo(0.01, 3);

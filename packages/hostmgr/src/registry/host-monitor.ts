@@ -526,7 +526,11 @@ export class HostMonitor {
   }
 
   #arm(): void {
-    this.#timer = this.#deps.clock.setTimeout(() => this.#tick(), tickMs);
+    // Ticks move to multiples of their period, where a process can wake once for several timers.
+    const earlierMs = Math.floor(
+      Math.min(tickMs / 4, Math.max(0, (this.#clock.monotonicNow() % tickMs) - 2)),
+    );
+    this.#timer = this.#deps.clock.setTimeout(() => this.#tick(), tickMs - earlierMs);
   }
 
   #tick(): void {

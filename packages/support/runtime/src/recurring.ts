@@ -1,4 +1,6 @@
-/** Runs a task periodically and whenever it is woken. Runs never overlap. */
+import { alignedDelayMs } from "./aligned-timers.ts";
+
+/** Runs a task periodically and whenever it is woken. Runs never overlap, and may come early so that tasks share their wake-ups. */
 export class Recurring {
   readonly #work: (signal: AbortSignal) => Promise<void>;
   readonly #periodMs: number;
@@ -33,7 +35,7 @@ export class Recurring {
     } while (this.#isWoken && !this.#stopped.signal.aborted);
     this.#running = undefined;
     if (this.#stopped.signal.aborted) return;
-    this.#timer = setTimeout(() => this.wake(), this.#periodMs).unref();
+    this.#timer = setTimeout(() => this.wake(), alignedDelayMs(this.#periodMs)).unref();
   }
 
   /** Aborts the running task and waits for it to end. */

@@ -10,7 +10,7 @@ import {
   type RollingLatency,
   RollingRate,
 } from "@mon/runtime";
-import { residentMemoryBytes } from "@mon/runtime/internal";
+import { alignedInterval, residentMemoryBytes } from "@mon/runtime/internal";
 import type { Registry } from "prom-client";
 
 /** The dependencies of {@link OwnLoad}. */
@@ -39,19 +39,18 @@ export class OwnLoad {
   #readings = 0;
   /** Every ping from a peer asks for the message, and measuring it reads several files, so it is kept until the next reading. */
   #message: LoadMessage | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #endInterval: (() => void) | undefined;
 
   constructor(deps: OwnLoadDeps) {
     this.#deps = deps;
   }
 
   start(): void {
-    // The timer must not keep the process alive.
-    this.#timer = setInterval(() => this.#read(), readEveryMs).unref();
+    this.#endInterval = alignedInterval(() => this.#read(), readEveryMs);
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#endInterval?.();
   }
 
   addTo(registry: Registry): void {

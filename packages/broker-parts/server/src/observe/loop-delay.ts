@@ -1,12 +1,13 @@
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 import type { Clock, Timer } from "@mon/base";
 import { addGauge } from "@mon/runtime";
+import { alignedDelayMs } from "@mon/runtime/internal";
 import type { Registry } from "prom-client";
 
 /** The sampling interval, which each recorded value includes, as with Node's `monitorEventLoopDelay`. */
 const resolutionMs = 10;
 /** A loop that is busy for less than this share of the time is sampled less often, because the samples would be most of its cost. */
-const quiet = { utilization: 0.1, intervalMs: 100 } as const;
+const quiet = { utilization: 0.1, intervalMs: 125 } as const;
 const ticksPerMinute = 60;
 
 /** The statistics that prom-client would export, with its descriptions. */
@@ -50,7 +51,7 @@ export class LoopDelay {
   }
 
   start(): void {
-    const intervalMs = this.#isQuiet ? quiet.intervalMs : resolutionMs;
+    const intervalMs = this.#isQuiet ? alignedDelayMs(quiet.intervalMs, this.#monotonicNow()) : resolutionMs;
     const dueMs = this.#monotonicNow() + intervalMs;
     this.#timer = this.#clock.setTimeout(() => {
       this.#record(Math.max(0, this.#monotonicNow() - dueMs));

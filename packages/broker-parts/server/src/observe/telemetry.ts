@@ -1,6 +1,7 @@
 import type { Clock } from "@mon/base";
 import type { IntakeCounters } from "@mon/intake";
 import { RollingLatency, RollingRate } from "@mon/runtime";
+import { alignedInterval } from "@mon/runtime/internal";
 import { DiskMetrics } from "./disk-metrics.ts";
 import { LoopDelay } from "./loop-delay.ts";
 import { NetworkTraffic } from "./network-traffic.ts";
@@ -36,7 +37,7 @@ export class Telemetry {
   );
   readonly #clock: Clock;
   readonly #counters: IntakeCounters;
-  #timer: NodeJS.Timeout | undefined;
+  #endInterval: (() => void) | undefined;
 
   constructor(clock: Clock, counters: IntakeCounters) {
     this.#clock = clock;
@@ -49,14 +50,14 @@ export class Telemetry {
     this.disk.start();
     this.loopDelay.start();
     this.#tick();
-    this.#timer = setInterval(() => this.#tick(), 1_000).unref();
+    this.#endInterval = alignedInterval(() => this.#tick(), 1_000);
   }
 
   /** Idempotent. */
   stop(): void {
     this.traffic.stop();
     this.disk.stop();
-    clearInterval(this.#timer);
+    this.#endInterval?.();
     this.loopDelay.stop();
   }
 

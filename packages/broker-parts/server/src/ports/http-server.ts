@@ -14,6 +14,7 @@ import {
   routeOf,
 } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
+import { alignedInterval } from "@mon/runtime/internal";
 import { attemptOf, operationOf } from "../rejections/write-attempt.ts";
 import {
   ConnectionLimiter,
@@ -143,8 +144,10 @@ export class HttpServer {
   async listen(address: string, port: number): Promise<number> {
     const taken = await listen(this.#server, { address, port }, this.#deps.logger);
     this.#deps.rpc.start();
-    const sweep = setInterval(() => this.#heads.sweep(), headSweepIntervalMs).unref();
-    this.#server.once("close", () => clearInterval(sweep));
+    this.#server.once(
+      "close",
+      alignedInterval(() => this.#heads.sweep(), headSweepIntervalMs),
+    );
     return taken;
   }
 
