@@ -66,7 +66,6 @@ import {
   unexpiredSlices,
 } from "./read/unexpired.ts";
 import { listUsage } from "./read/usage-list.ts";
-import { listScript } from "./read/versioned-listing.ts";
 import { openServers } from "./servers/redis-servers.ts";
 import { assessServers } from "./servers/redundancy.ts";
 import { commandsOf } from "./servers/server-commands.ts";
@@ -173,7 +172,6 @@ export class RedisStore implements MetricStore {
           ...Object.values(deleteScripts),
           logChangeScript,
           pickScript,
-          listScript,
           newestScript,
         ],
         now: this.#deps.now,

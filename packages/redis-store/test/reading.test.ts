@@ -242,19 +242,18 @@ it("reads cached pages after one round trip, and sees another broker's merge and
   expect(await valuesOf(store, "m_1")).toEqual([1, 3_601, 3_602]);
 });
 
-it("checks a listing with one command, and sees a write that replaces a packed fragment (R20)", async () => {
+it("checks a listing in one round trip, and sees a write that replaces a packed fragment (R20)", async () => {
   const store = await open(standalone);
   const other = await open(standalone, { prefix: `r${prefixes - 1}` });
   await other.write(scrapes([1, 2, 3_601, 3_602]));
   expect(await valuesOf(store, "m_1")).toEqual([1, 2, 3_601, 3_602]);
   const reads = vi.spyOn(store.servers!, "read");
   expect(await valuesOf(store, "m_2")).toEqual([1, 2, 3_601, 3_602]);
-  const ofHost = reads.mock.calls.flatMap(([[batch]], i) =>
-    Buffer.from(batch!.commands).includes("{h}") ? i : [],
-  );
-  expect(await Promise.all(ofHost.map((i) => reads.mock.results[i]!.value))).toMatchObject([
-    [{ replies: [0] }],
-  ]);
+  const ofHost = reads.mock.calls
+    .flatMap(([batches]) => batches)
+    .filter(({ commands }) => Buffer.from(commands).includes("{h}"));
+  // Two indexes, the two buckets that have fragments, and two days.
+  expect(ofHost).toMatchObject([{ count: 6 }]);
   // The first bucket has as many fields afterwards as before.
   await other.pack(start + blockMs);
   await other.write(scrapes([3, 4]));

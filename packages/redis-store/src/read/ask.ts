@@ -9,13 +9,20 @@ export interface Question {
   readonly slot: number;
   /** Encodes the commands. */
   readonly encode: (commands: CommandWriter) => void;
+  /** Whether the commands must run in order on one server. If a redirection prevents that, the result is a {@link ReorderedError}. */
+  readonly isOrdered?: boolean | undefined;
+}
+
+/** The commands of a request have not run in order, because their slot is migrating or has moved. */
+export class ReorderedError extends StoreError {
+  constructor() {
+    super("STORE_UNAVAILABLE", "redis redirected a part of a read");
+  }
 }
 
 export interface AskOptions {
   /** Whether the replies may be views of a receive buffer, because the caller copies what it keeps. */
   readonly isTransient?: boolean;
-  /** Whether a command with several keys fails at once while its slot migrates. */
-  readonly returnsTryAgain?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -54,7 +61,7 @@ export async function ask(
 export async function askEach(
   servers: ReadServers,
   questions: readonly Question[],
-  { isTransient = false, returnsTryAgain = false, signal }: AskOptions = {},
+  { isTransient = false, signal }: AskOptions = {},
 ): Promise<readonly Answer[]> {
   signal?.throwIfAborted();
   // A batch is sent on the link of its first slot, and each request must use its own link (R15).
@@ -83,7 +90,6 @@ export async function askEach(
         count,
         commands: bytes.subarray(begin, end),
         isTransient,
-        returnsTryAgain,
       }),
     ),
     signal && { signal },
@@ -92,9 +98,10 @@ export async function askEach(
   for (const [i, outcome] of outcomes.entries()) {
     let position = 0;
     for (const count of batches[i]!.questions) {
-      answers.push(
-        outcome.error === undefined ? answerOf(outcome.replies.slice(position, position + count)) : outcome,
-      );
+      if (outcome.error !== undefined) answers.push(outcome);
+      else if (outcome.isReordered && questions[answers.length]!.isOrdered)
+        answers.push({ error: new ReorderedError() });
+      else answers.push(answerOf(outcome.replies.slice(position, position + count)));
       position += count;
     }
   }

@@ -2,7 +2,7 @@ import type { KeySpace } from "../keys/key-space.ts";
 import { slotOf } from "../servers/slot.ts";
 import type { CommandWriter } from "../wire/command-writer.ts";
 import type { Reply } from "../wire/reply.ts";
-import { ask } from "./ask.ts";
+import { ask, type Question } from "./ask.ts";
 import type { JoinedReads } from "./joined-reads.ts";
 import type { ReadServers } from "./replica-view.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
@@ -55,7 +55,15 @@ export class HostLink {
 
   /** Sends commands in one round trip, and returns their replies. @throws {StoreError} STORE_UNAVAILABLE */
   ask(encode: (commands: CommandWriter) => void): Promise<readonly Reply[]> {
-    const question = { slot: this.slot, encode };
+    return this.#ask({ slot: this.slot, encode });
+  }
+
+  /** As {@link ask}, for commands that must run in order. @throws {ReorderedError} if a redirection has changed it */
+  askInOrder(encode: (commands: CommandWriter) => void): Promise<readonly Reply[]> {
+    return this.#ask({ slot: this.slot, encode, isOrdered: true });
+  }
+
+  #ask(question: Question): Promise<readonly Reply[]> {
     return (
       this.#joined?.ask(question) ??
       ask(this.servers, [question], { signal: this.#signal }).then(([replies]) => replies!)

@@ -7,6 +7,7 @@ import {
   type TimeRange,
 } from "@mon/store";
 import { HostBuckets } from "../keys/host-buckets.ts";
+import { readCachedIndex } from "./cached-listing.ts";
 import { fetchChunks } from "./chunk-reader.ts";
 import { cutColumns } from "./cut-columns.ts";
 import { FragmentReuse } from "./decoded-fragments.ts";
@@ -22,7 +23,6 @@ import { type SlicePlan, slicesOf, windowsOf } from "./slices.ts";
 import { stableRead } from "./stable-read.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 import { fetchUnpacked } from "./unpacked-reader.ts";
-import { readVersionedIndex } from "./versioned-listing.ts";
 import { MatchingSeries, type WantedSeries } from "./wanted-series.ts";
 
 /** The read of one host. */
@@ -78,10 +78,10 @@ export async function* readSlices(read: HostRead, asked: TimeRange): AsyncGenera
   if (!(startMs <= endMs)) return;
   const host = new HostBuckets(link.hostId, 1);
   const incarnation = link.servers.incarnation(link.slot, "read");
-  // Scripts are not loaded into replicas.
+  // A read that falls back from a replica to the primary does not learn whether its commands were reordered.
   const listings = link.servers instanceof ReplicaView ? undefined : read.caches?.listings;
   const index = await (listings
-    ? readVersionedIndex(link, host, { startMs, endMs }, listings)
+    ? readCachedIndex(link, host, { startMs, endMs }, listings)
     : readIndex(link, host, { startMs, endMs }));
   for (const window of windowsOf(index.buckets, host)) {
     const { blocks } = window;

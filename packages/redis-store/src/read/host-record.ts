@@ -52,8 +52,12 @@ const m = 0x6d;
  * Decodes the hash of a host, without following its pointers.
  *
  * @param entries - alternating fields and values
+ * @param seriesLists - undefined if only timestamps are needed. The bytes of the fragments are then empty.
  */
-export function readHostRecord(entries: readonly Uint8Array[], seriesLists: KnownSeriesLists): HostRecord {
+export function readHostRecord(
+  entries: readonly Uint8Array[],
+  seriesLists: KnownSeriesLists | undefined,
+): HostRecord {
   let version = "";
   const metadata: [name: string, value: string][] = [];
   const latestFragments: LatestFragment[] = [];
@@ -63,7 +67,7 @@ export function readHostRecord(entries: readonly Uint8Array[], seriesLists: Know
     const value = entries[i + 1]!;
     switch (field[0]) {
       case n: {
-        const bytes = fragmentIn(value, field, seriesLists);
+        const bytes = seriesLists ? fragmentIn(value, field, seriesLists) : value.subarray(0, 0);
         if (bytes !== undefined)
           latestFragments.push({ field, isPointer: false, timestampMs: instantAt(value, 0), bytes });
         break;

@@ -28,10 +28,10 @@ export class JoinedReads {
   }
 
   /** @throws {StoreError} STORE_UNAVAILABLE */
-  ask({ slot, encode }: Question): Promise<readonly Reply[]> {
+  ask({ slot, encode, isOrdered }: Question): Promise<readonly Reply[]> {
     return new Promise((resolve, reject) => {
       const group = this.#group;
-      const size = group.push({ slot, encode, resolve, reject });
+      const size = group.push({ slot, encode, isOrdered, resolve, reject });
       if (size === requestsPerGroup) void this.#send(group);
       else if (size === 1) setImmediate(() => this.#send(group));
     });
@@ -42,12 +42,7 @@ export class JoinedReads {
     this.#group = [];
     const signal = this.#signal;
     try {
-      // Only the script that lists a host has several keys, and its caller can do without it.
-      const answers = await askEach(this.#servers, group, {
-        signal,
-        isTransient: true,
-        returnsTryAgain: true,
-      });
+      const answers = await askEach(this.#servers, group, { signal, isTransient: true });
       signal?.throwIfAborted();
       for (const [i, { replies, error }] of answers.entries()) {
         if (error === undefined) group[i]!.resolve(replies);

@@ -50,9 +50,13 @@ export async function withPointers(deps: BucketDeps, hosts: readonly ReadHost[])
   return records;
 }
 
-/** Reads the hashes of hosts, without following their pointers. @throws {StoreError} STORE_UNAVAILABLE */
+/**
+ * Reads the hashes of hosts, without following their pointers. Without `seriesLists`, it does not decode their fragments.
+ *
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
 export async function readHashes(
-  { servers, keys, seriesLists }: BucketDeps,
+  { servers, keys, seriesLists }: Omit<BucketDeps, "seriesLists"> & Partial<BucketDeps>,
   hostIds: readonly string[],
 ): Promise<HostRecord[]> {
   const replies = await ask(

@@ -448,7 +448,7 @@ export class Mirror {
    */
   async update(hostIds: readonly string[], isProbed = false): Promise<void> {
     const { catalogue } = this;
-    const records = await this.#records(hostIds);
+    const records = await this.#records(hostIds, await readHashes(this.#deps, hostIds));
     const stale: string[] = [];
     for (const [i, hostId] of hostIds.entries()) {
       const record = records[i]!;
@@ -470,11 +470,11 @@ export class Mirror {
 
   /** Returns the newest timestamp of each host, or undefined for a host without data. */
   async lastSeenOf(hostIds: readonly string[]): Promise<(number | undefined)[]> {
-    return (await this.#records(hostIds)).map(lastSeenOf);
+    const { servers, keys } = this.#deps;
+    return (await this.#records(hostIds, await readHashes({ servers, keys }, hostIds))).map(lastSeenOf);
   }
 
-  async #records(hostIds: readonly string[]): Promise<HostRecord[]> {
-    const hashes = await readHashes(this.#deps, hostIds);
+  #records(hostIds: readonly string[], hashes: readonly HostRecord[]): Promise<HostRecord[]> {
     return withPointers(
       this.#deps,
       hashes.map((record, i) => ({ hostId: hostIds[i]!, record })),

@@ -1,10 +1,10 @@
 import type { Fragment } from "@mon/store";
 import type { SegmentName } from "../keys/segment-field.ts";
 import type { Page } from "../segments/sections.ts";
+import type { CachedListing } from "./cached-listing.ts";
 import type { DecodedFragments } from "./decoded-fragments.ts";
 import { type CacheUse, LruCache } from "./lru-cache.ts";
 import type { SeriesListIndex } from "./series-list-index.ts";
-import type { VersionedListing } from "./versioned-listing.ts";
 
 /** A values-only fragment as it is stored. */
 export type CachedRow = Pick<Fragment, "timestampMs" | "idHigh" | "idLow" | "bytes">;
@@ -31,7 +31,7 @@ export class ReadCaches {
   /** Pages of segments, by host and series. A read uses only those of segments that Redis still lists. */
   readonly pages: LruCache<readonly SegmentPages[]>;
   /** What Redis has of some blocks, by host and blocks. */
-  readonly listings: LruCache<VersionedListing>;
+  readonly listings: LruCache<CachedListing>;
   readonly bytesMax: number;
 
   /** @param bytesMax - for each of the caches */

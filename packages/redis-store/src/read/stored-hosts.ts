@@ -59,7 +59,8 @@ export class StoredHosts implements HostArchive {
   async metadataOf(
     hostIds: readonly string[],
   ): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>> {
-    const records = await readHashes(this.#deps, hostIds);
+    const { servers, keys } = this.#deps;
+    const records = await readHashes({ servers, keys }, hostIds);
     return new Map(records.map(({ metadata }, i) => [hostIds[i]!, metadata]));
   }
 }

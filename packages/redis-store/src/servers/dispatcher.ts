@@ -179,7 +179,7 @@ export class Dispatcher {
       let mustWait = false;
       for (const { unit, server, isAsking } of sent) {
         const found = stateErrorIn(replies, unit.first, unit.first + unit.count);
-        if (found === undefined || (batch.returnsTryAgain && found.error.code === "TRYAGAIN")) continue;
+        if (found === undefined) continue;
         last = found;
         if (found.fault.fault === "read-only") this.#deps.onDemoted(server);
         if (found.fault.isStale) this.#deps.onStale();

@@ -165,7 +165,9 @@ class RedisServers implements Servers {
       if (from === "replica") return await this.#replicaReader.read(batches, prefer);
       const outcomes = await this.#reader.dispatch(batches);
       return outcomes.map((outcome) =>
-        outcome.error === undefined ? { replies: outcome.replies, ageMs: 0 } : outcome,
+        outcome.error === undefined
+          ? { replies: outcome.replies, ageMs: 0, ...(outcome.incarnation === 0 && { isReordered: true }) }
+          : outcome,
       );
     });
   }

@@ -23,8 +23,6 @@ export interface SlotBatch {
   readonly copies?: number;
   /** Set when the caller copies what it keeps of the replies. They may then be views of a receive buffer, which saves an allocation each. */
   readonly isTransient?: boolean;
-  /** Set when the caller has an alternative to waiting for a migration. TRYAGAIN is then returned as the command's reply. */
-  readonly returnsTryAgain?: boolean;
 }
 
 /** The result of a batch that was executed. */
@@ -56,6 +54,8 @@ export interface ReadAnswer {
   readonly ageMs: number;
   /** The replica that answered; absent when it was the primary. */
   readonly replica?: string;
+  /** Set if a primary has redirected some of the commands, which then ran after the others. */
+  readonly isReordered?: boolean;
   readonly error?: undefined;
 }
 

@@ -197,7 +197,7 @@ export class Packer {
     const { hostId, blockStartMs } = partition;
     const link = new HostLink(this.#deps, hostId);
     const listing = await listBlock(link, blockStartMs);
-    const [record] = await readHashes(this.#deps, [hostId]);
+    const [record] = await readHashes({ servers: this.#deps.servers, keys: link.keys }, [hostId]);
     const pointers = await link.each(record!.pointers, (commands, { field }) =>
       commands
         .begin(3)

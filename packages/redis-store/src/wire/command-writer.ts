@@ -42,6 +42,12 @@ export class CommandWriter {
     return this;
   }
 
+  /** Appends `count` whole commands that are already encoded. */
+  whole(bytes: Uint8Array, count: number): this {
+    this.#commands += count;
+    return this.encoded(bytes);
+  }
+
   /** Appends a binary argument. */
   bytes(argument: Uint8Array): this {
     this.#reserve(argument.length + 20);
