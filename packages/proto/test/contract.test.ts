@@ -121,7 +121,9 @@ describe("enums", () => {
       "ScalingPause",
       "ScanState",
       "ShareDecision",
+      "TargetReach",
       "TargetState",
+      "TargetTrial",
       "UsageOrder",
     ]);
   });
