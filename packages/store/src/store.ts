@@ -205,7 +205,10 @@ export interface SeriesUsage {
   /** Its first and last timestamp, estimated. They are absent if the store does not know them. */
   readonly firstMs?: number | undefined;
   readonly lastMs?: number | undefined;
-  /** The part of `bytes` that is compressed, and the time that this part covers. Their ratio shows how fast the series grows. */
+  /**
+   * The part of `bytes` that is compressed, and the time that this part covers. Their ratio shows how fast the series grows. A store
+   * that never compresses may give the size of any period at the recent rate.
+   */
   readonly packedBytes?: number | undefined;
   readonly packedMs?: number | undefined;
 }

@@ -11,6 +11,7 @@ import type { Scaling } from "@mon/cluster-node/member";
 import { type BrokerConfig, isLoopback } from "@mon/config";
 import type { ConfigNode } from "@mon/config-node";
 import { AccessControl, type CallerServices, createAccessService, createAdminService } from "@mon/server";
+import { MemoryOutlook } from "@mon/server/internal";
 import { tokensPart } from "@mon/shared-state/internal";
 import { memoryBoundsBytes } from "../memory.ts";
 import { composeCapacity } from "./capacity.ts";
@@ -120,6 +121,20 @@ function createBrokerAdmin(context: Context, deps: AdministrationDeps): CallerSe
   const { lifecycle, availability, collisions } = deps.health;
   const { storeNode, peerBudget } = deps.storage;
   const { intake, budget, telemetry } = deps.ingestion;
+  const outlook = new MemoryOutlook({
+    servers: async () =>
+      (await storeNode.servers()).map(({ name = "", bytes = 0n, bytesMax = 0n, problem = "" }) => ({
+        name,
+        bytes: Number(bytes),
+        bytesMax: Number(bytesMax),
+        problem,
+      })),
+    store: context.store,
+    retention: () => storeNode.retention,
+    now: () => clock.now(),
+    monotonicNow: () => performance.now(),
+    draining: lifecycle.draining,
+  });
   return createAdminService({
     identity,
     lifecycle,
@@ -136,6 +151,7 @@ function createBrokerAdmin(context: Context, deps: AdministrationDeps): CallerSe
     rejections: () => deps.hosts.node.watch.rejections.summary(),
     scrapeProblems: () => deps.hosts.targets.problems(),
     ha: () => deps.ingestion.haPairs.facts(),
+    memory: () => outlook.facts(),
     clusterId: () => cluster?.state.clusterId ?? "",
     memoryBoundsBytes: memoryBoundsBytes(config, budget.max + peerBudget.max),
     queryMemoryBoundsBytes: deps.queries.memoryBoundsBytes,

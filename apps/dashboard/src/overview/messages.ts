@@ -179,6 +179,7 @@ export const messages: Catalogue<OverviewMessages> = {
       config_unconfirmed: "配置尚未确认",
       restart_needed: "需要重启",
       store_at_risk: "存储存在风险",
+      store_filling: "Redis 即将达到 maxmemory 上限",
     },
     map: "主机地图",
     colourBy: "着色依据",

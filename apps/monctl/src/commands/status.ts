@@ -52,7 +52,10 @@ export function addStatus(program: Command, choose: Choose): void {
         const fetch = async (): Promise<View> => {
           const broker = await context.broker();
           const status = await broker.admin.status({}, broker.call);
-          const findings = findingsOf(status).filter((finding) => !isAboutHosts(finding));
+          // A store that is nearly full still works. The alert MonRedisFull makes the check fail if that lasts.
+          const findings = findingsOf(status).filter(
+            (one) => !isAboutHosts(one) && one.kind !== "store_filling",
+          );
           isTroubled = status.state !== BrokerState.SERVING || findings.some(isTrouble);
           // Older brokers lack this call.
           const disk =

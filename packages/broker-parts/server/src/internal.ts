@@ -16,3 +16,4 @@ export { LoadShedder } from "./services/load-shedder.ts";
 export { GroupNode } from "./targets/group-node.ts";
 export { GroupTable } from "./targets/group-table.ts";
 export { TargetNode } from "./targets/target-node.ts";
+export { MemoryOutlook } from "./usage/memory-outlook.ts";

@@ -77,19 +77,20 @@ export class Lifecycle {
     rejections: HealthFacts["rejections"] = [],
     scrapeProblems: readonly string[] = [],
     ha?: HealthFacts["ha"],
+    memory?: HealthFacts["memory"],
   ): Promise<Health> {
     if (this.#phase === "starting")
       return transientHealth("starting", this.#waitsFor() ?? "opening the store, or joining the cluster");
     if (this.#phase === "draining") return transientHealth("draining", "stopping");
     const store = await this.#store.stats();
-    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts, rejections, scrapeProblems, ha };
+    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts, rejections, scrapeProblems, ha, memory };
     const findings = findingsFrom(facts);
     const problems = findings
       .filter(
         (finding) => finding.severity !== "notice" && !isAboutHosts(finding) && !isAboutSenders(finding),
       )
-      // Alerts and their receivers say nothing about how this broker serves.
-      .filter(({ kind }) => kind !== "broker_alert" && !kind.startsWith("alert_"))
+      // Alerts, their receivers and the room that is left say nothing about how this broker serves.
+      .filter(({ kind }) => kind !== "broker_alert" && kind !== "store_filling" && !kind.startsWith("alert_"))
       .map(findingText);
     const own = facts.cluster?.members.find(({ nodeId }) => nodeId === facts.cluster?.nodeId);
     return {

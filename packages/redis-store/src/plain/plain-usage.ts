@@ -10,6 +10,8 @@ const probeMin = { keys: 8, ms: 120_000 } as const;
 /** Entries of the index that are fetched in one command. */
 const keysPerPage = 5_000;
 const dayMs = 86_400_000;
+/** The approximate memory of a data key with its expiry and its index entry, without the JSON. */
+const reportOverheadBytes = 400;
 
 /** The newest reports of a period. */
 interface Probe {
@@ -49,15 +51,24 @@ export async function* listUsage(context: PlainContext, selector: UsageSelector)
         (sum, { found, weight }) => sum + (found.get(key)?.length ?? 0) * weight,
         0,
       );
+      const sampleBytes = JSON.stringify(sampleToJson(last)).length;
       return {
         ...emptyUsage(one),
-        bytes: Math.max(1, samples) * JSON.stringify(sampleToJson(last)).length,
+        bytes: Math.max(1, samples) * sampleBytes,
+        sampleBytes: sampleBytes + reportOverheadBytes / Math.max(1, probes[0].found.size),
         recentSamples: times.add(probes[0].found.get(key) ?? []),
         hasToday: isWithin(last.timestampMs, today),
         hasYesterday: isWithin(last.timestampMs, yesterday) || probes[1].found.has(key),
       };
     });
-    yield { hostId, series: rows, recentMs: times.coveredMs, missing: [] };
+    const recentMs = times.coveredMs;
+    // Samples never shrink, so a day at the recent rate shows how fast a series grows.
+    const withGrowth = rows.map(({ sampleBytes, ...row }) =>
+      row.recentSamples === 0
+        ? row
+        : { ...row, packedBytes: (sampleBytes * row.recentSamples * dayMs) / recentMs, packedMs: dayMs },
+    );
+    yield { hostId, series: withGrowth, recentMs, missing: [] };
   }
 }
 

@@ -9,6 +9,7 @@ export interface HealthFacts {
   /** Why reports are refused now, for reasons other than the store; undefined while they are accepted. */
   readonly refusal: string | undefined;
   readonly store: StoreFacts;
+  readonly memory?: MemoryFacts | undefined;
   readonly clock: ClockFacts;
   /** What is wrong with the list of hosts. */
   readonly hostListProblems: readonly string[];
@@ -137,6 +138,20 @@ export interface StoreFacts {
   readonly damage: readonly string[];
   /** What puts data at risk. */
   readonly warnings?: readonly string[] | undefined;
+}
+
+/** The memory of the store's servers, and how the data is expected to grow. */
+export interface MemoryFacts {
+  /** The primaries. A `bytesMax` of 0 means no limit. */
+  readonly servers: readonly {
+    readonly name: string;
+    readonly bytes: number;
+    readonly bytesMax: number;
+    /** Why the server does not accept writes; empty while it does. */
+    readonly problem: string;
+  }[];
+  /** For each retention rule, the size of its series, their growth, and the size at which that ends. Undefined while unknown. */
+  readonly growth: readonly Readonly<Record<"bytes" | "bytesPerDay" | "forecastBytes", number>>[] | undefined;
 }
 
 /** What is wrong with the broker's clock. A field is undefined if there is no such problem. */

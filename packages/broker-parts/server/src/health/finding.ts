@@ -61,6 +61,7 @@ export const findingKinds = [
   "config_unconfirmed",
   "restart_needed",
   "store_at_risk",
+  "store_filling",
   "starting",
   "draining",
 ] as const;

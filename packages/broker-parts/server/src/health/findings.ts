@@ -7,6 +7,7 @@ import type { CertificateFacts, ClusterFacts, ConfigFacts, HealthFacts, StoreFac
 import { type Finding, type FindingKind, severities } from "./finding.ts";
 import { haFindings } from "./ha-findings.ts";
 import { hostFindings } from "./host-findings.ts";
+import { memoryFindings } from "./memory-findings.ts";
 import { rejectionFindings } from "./rejection-findings.ts";
 import { unusedFileFinding } from "./state-findings.ts";
 
@@ -24,6 +25,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
   const { cluster, certificates, silence, nowMs } = facts;
   const findings = [
     ...storeFindings(facts.store, cluster),
+    ...(facts.memory === undefined ? [] : memoryFindings(facts.memory, nowMs)),
     ...refusalFindings(facts),
     ...(cluster === undefined ? [] : clusterFindings(cluster)),
     ...(silence === undefined ? [] : hostFindings(silence, nowMs)),

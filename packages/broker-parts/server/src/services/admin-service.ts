@@ -15,7 +15,7 @@ import { memoryLimitBytes } from "@mon/runtime";
 import { residentMemoryBytes } from "@mon/runtime/internal";
 import type { MetricStore, StoreStats } from "@mon/store";
 import { unlistedHostsRequest } from "@mon/store/internal";
-import type { AlertFacts, HaFacts, LimitedHostFacts } from "../health/facts.ts";
+import type { AlertFacts, HaFacts, LimitedHostFacts, MemoryFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";
 import type { Lifecycle } from "../lifecycle.ts";
 import type { AvailabilityShares } from "../observe/availability.ts";
@@ -54,6 +54,8 @@ export interface AdminDeps {
   /** The problems of all agents that scrape. */
   readonly scrapeProblems?: () => Promise<readonly string[]>;
   readonly ha?: () => Promise<HaFacts>;
+  /** The memory of the store's servers, if it is limited. */
+  readonly memory?: () => Promise<MemoryFacts | undefined>;
   /** Asks all brokers about their scheduled backups, which also updates the findings about them. */
   readonly backups?: () => Promise<MessageInitShape<typeof BackupStatusSchema>>;
   readonly stored: StoreStatus;
@@ -98,6 +100,7 @@ export function createAdminService(deps: AdminDeps): Pick<ServiceImpl<typeof Adm
         deps.rejections?.(),
         deps.scrapeProblems?.(),
         deps.ha?.(),
+        deps.memory?.(),
       ]);
       const { state, problems, findings, isReady } = await lifecycle.health(...facts);
       return {
