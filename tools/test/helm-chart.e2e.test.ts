@@ -41,6 +41,20 @@ describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {
     });
   });
 
+  test("has a Service for the console that includes brokers that are not ready", async () => {
+    for (const manifests of [await renderChart(), await renderChart("consoleService=null")]) {
+      expect(objectOf(manifests, "Service", "mon-console").spec).toMatchObject({
+        publishNotReadyAddresses: true,
+        ports: [{ port: 7480 }],
+      });
+      expect(objectOf(manifests, "Service", "mon").spec).not.toHaveProperty("publishNotReadyAddresses");
+      expect(JSON.stringify(objectOf(manifests, "StatefulSet"))).toContain("--host=mon-console.default.svc");
+    }
+    expect(JSON.stringify(await renderChart("consoleService.enabled=false"))).not.toContain(
+      '"name":"mon-console"',
+    );
+  });
+
   test.each([
     ["its defaults", []],
     [

@@ -56,6 +56,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const time = composeTime(context, () => storage.storeNode.redis?.clockProblem);
   const health: Health = composeHealth(context, time, () => ({
     storeNode: storage.storeNode,
+    source: storage.source,
     replication: storage.replication,
     hosts: hosts.node,
     scrapeGroups: hosts.scrapeGroups.table,

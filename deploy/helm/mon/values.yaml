@@ -59,6 +59,12 @@ service:
   type: ClusterIP
   annotations: {}
 
+# A second Service, for the console. It includes brokers that are not ready, so the console can show why they refuse reports.
+consoleService:
+  enabled: true
+  type: ClusterIP
+  annotations: {}
+
 # The resources of a broker, and of its init container.
 resources:
   requests:

@@ -3,6 +3,7 @@ import type { Replication } from "@mon/cluster-node/member";
 import type { ConfigNode } from "@mon/config-node";
 import type { HostNode } from "@mon/host-watch";
 import { Collisions } from "@mon/intake";
+import type { QuerySource } from "@mon/query";
 import {
   BrokerAvailability,
   certificateFactsOf,
@@ -12,7 +13,7 @@ import {
   Readiness,
   RefusedNames,
 } from "@mon/server";
-import { AvailabilityPeers, ConnectionRefusals } from "@mon/server/internal";
+import { AvailabilityPeers, ConnectionRefusals, ReadReadiness } from "@mon/server/internal";
 import type { StoreNode } from "@mon/store-node";
 import type { PrometheusFile } from "../prometheus-file.ts";
 import type { Context } from "./context.ts";
@@ -22,6 +23,7 @@ import type { Time } from "./time.ts";
 export interface Health {
   readonly lifecycle: Lifecycle;
   readonly readiness: Readiness;
+  readonly readReadiness: ReadReadiness;
   readonly availability: BrokerAvailability;
   /** Undefined for a standalone broker. */
   readonly availabilityPeers: AvailabilityPeers | undefined;
@@ -36,6 +38,7 @@ export interface Health {
 /** The parts whose problems the broker's health includes. */
 interface ObservedParts {
   readonly storeNode: StoreNode;
+  readonly source: QuerySource;
   readonly replication: Replication | undefined;
   readonly hosts: HostNode;
   readonly scrapeGroups: { hasHost(hostId: string): boolean };
@@ -117,6 +120,14 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
   return {
     lifecycle,
     readiness,
+    readReadiness: new ReadReadiness({
+      lifecycle,
+      source: { view: () => observed().source.view() },
+      hostId: context.config.nodeId,
+      accessProblem,
+      now,
+      monotonicNow,
+    }),
     availability,
     availabilityPeers,
     refusedNames,

@@ -47,7 +47,7 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
       alerts: alerts.service,
     },
     routes: {
-      ...httpRoutes({ lifecycle, metrics }),
+      ...httpRoutes({ lifecycle, metrics, readProblem: () => deps.health.readReadiness.problem() }),
       ...queries.routes,
       ...deps.deletes.routes,
       ...protocols.routes,

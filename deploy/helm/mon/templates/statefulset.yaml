@@ -101,6 +101,10 @@ spec:
             - --host={{ $name }}.{{ .Release.Namespace }}
             - --host={{ $name }}.{{ .Release.Namespace }}.svc
             - --host={{ $name }}.{{ .Release.Namespace }}.svc.{{ $clusterDomain }}
+            - --host={{ $name }}-console
+            - --host={{ $name }}-console.{{ .Release.Namespace }}
+            - --host={{ $name }}-console.{{ .Release.Namespace }}.svc
+            - --host={{ $name }}-console.{{ .Release.Namespace }}.svc.{{ $clusterDomain }}
             - --host=localhost
             {{- range .Values.hostNames }}
             - --host={{ . }}

@@ -9,10 +9,12 @@ import type { Lifecycle } from "./lifecycle.ts";
 export interface HttpRouteDeps {
   readonly lifecycle: Lifecycle;
   readonly metrics: Registry;
+  /** Returns why the broker cannot answer queries, or undefined if it can. Without it there is no route for that. */
+  readonly readProblem?: () => Promise<string | undefined>;
 }
 
 /** Creates the routes for liveness, readiness, metrics and the console's sign-in. */
-export function httpRoutes({ lifecycle, metrics }: HttpRouteDeps): Routes {
+export function httpRoutes({ lifecycle, metrics, readProblem }: HttpRouteDeps): Routes {
   /** Reports whether the process is alive. */
   const healthy: Route = async (_request, response) => sendText(response, 200, "ok\n");
   /** Reports whether the broker accepts reports, and lists its findings. */
@@ -24,6 +26,7 @@ export function httpRoutes({ lifecycle, metrics }: HttpRouteDeps): Routes {
     ...sessionRoutes,
     "GET /healthz": healthy,
     "GET /readyz": ready,
+    ...(readProblem && { "GET /readyz/read": readyToRead(readProblem) }),
     // These are Prometheus's paths for the same checks.
     "GET /-/healthy": healthy,
     "GET /-/ready": ready,
@@ -34,6 +37,14 @@ export function httpRoutes({ lifecycle, metrics }: HttpRouteDeps): Routes {
       response.writeHead(200, { "content-type": metrics.contentType });
       response.end(await metrics.metrics());
     },
+  };
+}
+
+/** Reports whether the broker answers queries. */
+function readyToRead(readProblem: () => Promise<string | undefined>): Route {
+  return async (_request, response) => {
+    const problem = await readProblem();
+    sendText(response, problem === undefined ? 200 : 503, `${problem ?? "ok"}\n`);
   };
 }
 

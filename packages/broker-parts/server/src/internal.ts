@@ -8,6 +8,7 @@ export { addSampleMetric } from "./observe/protocol-metrics.ts";
 export { ConnectionRefusals } from "./ports/connection-refusals.ts";
 export { QueryActivityNode } from "./query-activity/query-activity-node.ts";
 export { QueryLog } from "./query-activity/query-log.ts";
+export { ReadReadiness } from "./read-readiness.ts";
 export { FailedWrites } from "./rejections/failed-writes.ts";
 export { RejectionFile } from "./rejections/rejection-file.ts";
 export { addRejectionMetrics } from "./rejections/rejection-metrics.ts";

@@ -18,6 +18,8 @@ export interface Health {
   readonly isReady: boolean;
   /** Whether a shard of the store refuses writes. The broker stays ready, because the other shards accept theirs. */
   readonly hasUnavailableShard?: boolean;
+  /** Whether its cluster has found that the broker does not do its work. */
+  readonly isImpaired?: boolean;
 }
 
 /** The facts about a broker and its cluster, without those of the store. */
@@ -83,7 +85,16 @@ export class Lifecycle {
       return transientHealth("starting", this.#waitsFor() ?? "opening the store, or joining the cluster");
     if (this.#phase === "draining") return transientHealth("draining", "stopping");
     const store = await this.#store.stats();
-    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts, rejections, scrapeProblems, ha, memory };
+    const facts = {
+      ...this.#otherFacts(),
+      store,
+      alerts,
+      limitedHosts,
+      rejections,
+      scrapeProblems,
+      ha,
+      memory,
+    };
     const findings = findingsFrom(facts);
     const problems = findings
       .filter(
@@ -95,6 +106,7 @@ export class Lifecycle {
     const own = facts.cluster?.members.find(({ nodeId }) => nodeId === facts.cluster?.nodeId);
     return {
       ...((store.unavailableShards ?? []).length > 0 && { hasUnavailableShard: true }),
+      ...(own?.impairment !== undefined && { isImpaired: true }),
       state: problems.length === 0 ? "serving" : "degraded",
       findings,
       problems,

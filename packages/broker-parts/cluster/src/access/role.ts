@@ -45,6 +45,7 @@ const routes: readonly (readonly [operation: string, Allowed])[] = [
   ["GET /health", "anyone"],
   ["GET /healthz", "anyone"],
   ["GET /readyz", "anyone"],
+  ["GET /readyz/read", "anyone"],
   ["GET /-/healthy", "anyone"],
   ["GET /-/ready", "anyone"],
   ["POST /-/reload", admins],
