@@ -4,6 +4,7 @@
     python3 examples/read_samples.py web-1 --minutes 5 --url redis://127.0.0.1:6379/0
 
 In a Redis Cluster, give the URL of the node that has the host's keys; any other node names it in a MOVED error.
+Keys without hash tags are on all nodes, so they need a client that follows redirections.
 """
 import argparse
 import json
@@ -44,7 +45,7 @@ class Redis:
 
 def samples(redis, prefix, host, start_ms):
     """Yields the timestamp and the sample, the oldest first."""
-    for key in redis.call("ZRANGEBYSCORE", f"{prefix}:index:metrics:{{{host}}}", start_ms, "+inf"):
+    for key in redis.call("ZRANGEBYSCORE", f"{prefix}:index:metrics:{host}", start_ms, "+inf"):
         # The hash has the field `data`, and one more for each other report with the same timestamp.
         for report in redis.call("HGETALL", key)[1::2]:
             for sample in json.loads(report):
@@ -57,12 +58,14 @@ def main():
     parser.add_argument("--minutes", type=float, default=5)
     parser.add_argument("--url", default="redis://127.0.0.1:6379/0")
     parser.add_argument("--prefix", default="monitor")
+    parser.add_argument("--no-hash-tags", action="store_true", help="for a store with store.redis.hashTags false")
     args = parser.parse_args()
     if not args.url.startswith("redis://"):
         parser.error(f"expected --url to begin with redis://, got {args.url}")
     start_ms = int((time.time() - 60 * args.minutes) * 1000)
+    host = args.host if args.no_hash_tags else f"{{{args.host}}}"
     try:
-        for timestamp, sample in samples(Redis(args.url), args.prefix, args.host, start_ms):
+        for timestamp, sample in samples(Redis(args.url), args.prefix, host, start_ms):
             labels = ",".join(f"{name}={json.dumps(value)}" for name, value in sample["labels"].items())
             print(timestamp, sample["name"] + (f"{{{labels}}}" if labels else ""), sample["value"])
     except OSError as error:

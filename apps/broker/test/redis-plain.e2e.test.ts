@@ -4,12 +4,16 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Durability } from "@mon/proto";
-import { Redis } from "ioredis";
+import { Cluster, Redis } from "ioredis";
 import { describe, expect, it, vi } from "vitest";
 import { appCommand } from "../../../tools/harness/app-command.ts";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
-import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import {
+  deploymentKinds,
+  type RedisDeployment,
+  startDeployment,
+} from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
@@ -30,12 +34,17 @@ function connect({ servers }: RedisDeployment, db = 0): Redis & Disposable {
 }
 
 /** Runs a command line in the repository, in a shell whose `monctl`, `redis-cli` and example talk to this broker and its Redis. */
-async function shell(line: string, broker: BrokerProcess, { servers }: RedisDeployment): Promise<string> {
+async function shell(
+  line: string,
+  broker: BrokerProcess,
+  { servers }: RedisDeployment,
+  db = 0,
+): Promise<string> {
   const { port } = servers[0]!;
   const functions = `
     monctl() { ${[process.execPath, ...appCommand("monctl").args].map((word) => `"${word}"`).join(" ")} --broker 127.0.0.1:${broker.grpcPort} "$@"; }
     redis-cli() { command redis-cli -h 127.0.0.1 -p ${port} "$@"; }
-    python3() { command python3 "$@" --url redis://127.0.0.1:${port}; }`;
+    python3() { command python3 "$@" --url redis://127.0.0.1:${port}/${db}; }`;
   return (await promisify(execFile)("bash", ["-c", `${functions}\n${line}`], { cwd: root })).stdout;
 }
 
@@ -119,31 +128,78 @@ describe.concurrent("a broker on the plain layout", { timeout }, () => {
     await expect(brokerOn(deployment)).rejects.toThrow(/exit code 73: .*set store.redis.layout to plain/s);
   });
 
-  it("is reached from the packed layout by monctl migrate, and left again", async () => {
-    await using deployment = await startDeployment("standalone");
-    await using broker = await brokerOn(deployment);
-    const url = `redis://${deployment.addresses[0]}`;
-    const startMs = Date.now() - 3 * 3_600_000;
+  it.each(["", "--no-hash-tags"])(
+    "is reached from the packed layout by monctl migrate %s, and left again",
+    async (flag) => {
+      await using deployment = await startDeployment("standalone");
+      await using broker = await brokerOn(deployment);
+      const url = `redis://${deployment.addresses[0]}`;
+      const startMs = Date.now() - 3 * 3_600_000;
+      await vi.waitFor(
+        async () => expect(await push(broker, startMs, 1)).toMatchObject({ reportsStored: 1 }),
+        waiting,
+      );
+      await expect(broker.admin.startMigration({ to: `${url}?layout=plain` })).rejects.toThrow(
+        "give the plain layout another prefix or database",
+      );
+
+      expect(
+        await shell(`monctl migrate --to ${url}/1 --layout plain ${flag} 2>&1`, broker, deployment),
+      ).toContain(flag === "" ? "layout: plain" : "hashTags: false");
+      using plain = connect(deployment, 1);
+      expect(
+        await plain.hget(`monitor:metrics:${flag === "" ? "{db-1}" : "db-1"}:${startMs}`, "data"),
+      ).toContain('"value":1');
+      await push(broker, Date.now(), 2);
+      expect(await shell(`python3 examples/read_samples.py db-1 ${flag}`, broker, deployment, 1)).toMatch(
+        / v 2\n$/,
+      );
+      expect(await valuesOf(broker)).toEqual([1, 2]);
+
+      await broker.admin.startMigration({ to: `${url}?layout=packed` });
+      await vi.waitFor(
+        async () => expect((await broker.admin.status({})).store?.location).toBe(url),
+        waiting,
+      );
+      await plain.flushdb();
+      expect(await valuesOf(broker)).toEqual([1, 2]);
+    },
+  );
+});
+
+describe.each(deploymentKinds)("keys without hash tags, %s", (kind) => {
+  it("come from monctl migrate, and serve a reader that knows only their names", { timeout }, async () => {
+    await using temp = await TempDirectory.create();
+    await using deployment = await startDeployment(kind);
+    const settings = [...redisSettings(deployment), "store.redis.layout=plain"];
+    await using broker = await brokerOn(deployment, "store.redis.layout=plain", "store.redis.prefix=old");
+    const times = Array.from({ length: 20 }, (_, i) => Date.now() - 20_000 + 1_000 * i);
     await vi.waitFor(
-      async () => expect(await push(broker, startMs, 1)).toMatchObject({ reportsStored: 1 }),
+      async () => expect(await push(broker, times[0]!, 0)).toMatchObject({ reportsStored: 1 }),
       waiting,
     );
-    await expect(broker.admin.startMigration({ to: `${url}?layout=plain` })).rejects.toThrow(
-      "give the plain layout another prefix or database",
-    );
+    for (let i = 1; i < 10; i++) await push(broker, times[i]!, i);
 
-    expect(await shell(`monctl migrate --to ${url}/1 --layout plain 2>&1`, broker, deployment)).toContain(
-      "layout: plain",
+    const file = join(temp.path, "new.yaml");
+    const keys = settings.flatMap(
+      (setting) => /^store\.redis\.(\w+)=(.*)/.exec(setting)?.slice(1, 3).join(": ") ?? [],
     );
-    using plain = connect(deployment, 1);
-    expect(await plain.hget(`monitor:metrics:{db-1}:${startMs}`, "data")).toContain('"value":1');
-    await push(broker, Date.now(), 2);
-    expect(await valuesOf(broker)).toEqual([1, 2]);
+    await writeFile(
+      file,
+      `store:\n  kind: redis\n  redis:\n    ${[...keys, "hashTags: false"].join("\n    ")}\n`,
+    );
+    await shell(`monctl migrate --to ${file}`, broker, deployment);
+    for (let i = 10; i < 20; i++) await push(broker, times[i]!, i);
+    expect(await valuesOf(broker)).toEqual([...times.keys()]);
 
-    await broker.admin.startMigration({ to: `${url}?layout=packed` });
-    await vi.waitFor(async () => expect((await broker.admin.status({})).store?.location).toBe(url), waiting);
-    await plain.flushdb();
-    expect(await valuesOf(broker)).toEqual([1, 2]);
+    const address = { host: "127.0.0.1", port: deployment.servers[0]!.port };
+    const reader = kind === "cluster" ? new Cluster([address]) : new Redis(address);
+    using _ = { [Symbol.dispose]: () => reader.disconnect() };
+    const names = await reader.zrangebyscore("monitor:index:metrics:db-1", "-inf", "+inf");
+    expect(names).toEqual(times.map((timestampMs) => `monitor:metrics:db-1:${timestampMs}`));
+    const reports = await Promise.all(names.map((name) => reader.hget(name, "data")));
+    expect(reports.map((json) => JSON.parse(json!)[0].value)).toEqual([...times.keys()]);
+    expect(await reader.hget("monitor:hosts:db-1", "last_seen")).toBe(String(times.at(-1)));
   });
 });
 

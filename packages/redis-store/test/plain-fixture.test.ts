@@ -7,10 +7,20 @@ import { useStandalone } from "./support/standalone.ts";
 const server = useStandalone();
 const t = 1_800_000_000_000;
 
-it("reads the keys that the first version of the plain layout wrote", async () => {
-  const fixture = await readFile(new URL("fixtures/plain-2.json", import.meta.url), "utf8");
+it.each([
+  [2, true],
+  [4, false],
+])("reads the keys of version %i of the plain layout", async (version, hashTags) => {
+  const fixture = await readFile(new URL(`fixtures/plain-${version}.json`, import.meta.url), "utf8");
+  await server.redis.flushall();
   for (const [name, ...args] of JSON.parse(fixture)) await server.redis.call(name, ...args);
-  const options = { retentionMs: Infinity, hostRetentionMs: Infinity };
+  const options = { retentionMs: Infinity, hostRetentionMs: Infinity, hashTags };
+  await using other = new PlainRedisStore({
+    servers: server.options,
+    now: () => t,
+    options: { hashTags: !hashTags },
+  });
+  await expect(other.open()).rejects.toThrow(`set store.redis.hashTags to ${hashTags}`);
   await using store = new PlainRedisStore({ servers: server.options, now: () => t + 60_000, options });
   await store.open();
 

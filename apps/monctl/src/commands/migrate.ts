@@ -14,6 +14,7 @@ import type { View } from "../view.ts";
 interface StartOptions {
   to: string;
   layout?: string;
+  hashTags?: boolean;
   rate?: string;
   oldestFirst?: boolean;
   detach?: boolean;
@@ -63,6 +64,11 @@ function addStart(migrate: Command, choose: Choose): void {
         "layout of the Redis that --to names by URL (default: as the broker is configured)",
       ).choices(["packed", "plain"]),
     )
+    .option(
+      "--hash-tags",
+      "with --layout plain: put host ids in braces (default: as the broker is configured)",
+    )
+    .option("--no-hash-tags", "with --layout plain: keys without braces, such as monitor:hosts:web-1")
     .option("--rate <bytes>", "maximum copy rate, such as 20MB/s (default: no limit)")
     .option("--oldest-first", "copy the oldest data first (default: the newest)")
     .option("--detach", "do not wait for the end")
@@ -71,6 +77,7 @@ function addStart(migrate: Command, choose: Choose): void {
       examples(
         "monctl migrate --to redis://127.0.0.1:6379",
         "monctl migrate --to redis://127.0.0.1:6379/1 --layout plain",
+        "monctl migrate --to redis://127.0.0.1:6379/2 --layout plain --no-hash-tags",
         "monctl migrate --to level --rate 5MB/s --detach",
         "monctl migrate --to redis://127.0.0.1:6379 --json",
       ),
@@ -94,9 +101,15 @@ function addStart(migrate: Command, choose: Choose): void {
     );
 }
 
-function targetOf({ to, layout }: StartOptions): string {
+function targetOf({ to, layout, hashTags }: StartOptions): string {
+  if (hashTags !== undefined && layout !== "plain")
+    throw new MonctlError(
+      "MONCTL_USAGE",
+      `--${hashTags ? "" : "no-"}hash-tags needs --layout plain: in a file, set store.redis.hashTags`,
+    );
   if (layout === undefined) return to;
-  if (/^rediss?:\/\//i.test(to)) return `${to}?layout=${layout}`;
+  if (/^rediss?:\/\//i.test(to))
+    return `${to}?layout=${layout}${hashTags === undefined ? "" : `&hashTags=${hashTags}`}`;
   throw new MonctlError(
     "MONCTL_USAGE",
     `--layout needs a redis:// URL in --to, got ${to}: in a file, set store.redis.layout`,

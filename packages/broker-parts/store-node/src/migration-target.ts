@@ -9,8 +9,8 @@ const anyUrl = /^[a-z]+:\/\//i;
 /**
  * The configuration that a broker would have with another store.
  *
- * @param spec - `level`, `redis://host:port/database` or `rediss://…`, optionally followed by `?layout=plain` or `?layout=packed`,
- * or the path of a configuration file
+ * @param spec - `level`, `redis://host:port/database` or `rediss://…`, optionally followed by `?layout=plain` or `?layout=packed`
+ * and by `&hashTags=false` or `&hashTags=true`, or the path of a configuration file
  * @throws {ConfigError} if `spec` does not name a valid store
  */
 export function configWithStore(config: BrokerConfig, spec: string): BrokerConfig {
@@ -38,25 +38,37 @@ export function configPhraseOf(spec: string): string {
 }
 
 /** Returns the keys of `store.redis` that a URL sets. */
-function redisSettingsOf(spec: string): { readonly url: string; readonly layout?: string } {
-  const [url = spec, layout] = spec.split("?layout=");
-  return layout === undefined ? { url } : { url, layout };
+function redisSettingsOf(spec: string): {
+  readonly url: string;
+  readonly layout?: string;
+  readonly hashTags?: string;
+} {
+  const [url = spec, query] = spec.split("?layout=");
+  const [layout, hashTags] = query?.split("&hashTags=") ?? [];
+  return { url, ...(layout !== undefined && { layout }), ...(hashTags !== undefined && { hashTags }) };
 }
 
 function withRedis(config: BrokerConfig, spec: string): BrokerConfig {
-  const { url, layout: name = config.store.redis.layout ?? "packed" } = redisSettingsOf(spec);
+  const {
+    url,
+    layout: name = config.store.redis.layout ?? "packed",
+    hashTags: given,
+  } = redisSettingsOf(spec);
+  const hasHashTags = given ?? (name !== "plain" || (config.store.redis.hashTags ?? true));
   // Loading these values validates the address, and the layout together with the retention rules.
   const set = [
     "store.kind=redis",
     `store.redis.url=${url}`,
     `store.redis.layout=${name}`,
+    `store.redis.hashTags=${hasHashTags}`,
     `store.retentionRules=${JSON.stringify(config.store.retentionRules)}`,
   ];
-  const { layout = "packed" } = loaded(config, { set }).config.store.redis;
+  const { layout = "packed", hashTags = true } = loaded(config, { set }).config.store.redis;
   const redis = {
     ...config.store.redis,
     url,
     layout,
+    hashTags,
     sentinels: undefined,
     masterName: undefined,
     nodes: undefined,

@@ -27,12 +27,13 @@ export function redisServersOptions(redis: RedisConfig): ServersOptions {
 }
 
 /** Returns a human-readable location. It is the same whether a URL ends in `/0`, `/` or neither. */
-export function redisLocation({ url, sentinels, masterName, nodes, prefix, layout }: RedisConfig): string {
+export function redisLocation(redis: RedisConfig): string {
+  const { url, sentinels, masterName, nodes, prefix, layout, hashTags = true } = redis;
   const where =
     url?.replace(/\/0?$/, "") ??
     (nodes === undefined ? `sentinels ${sentinels}, ${masterName}` : `cluster ${nodes}`);
   const place = prefix === "monitor" ? where : `${where}, keys ${prefix}:`;
-  return layout === "plain" ? `${place}, plain layout` : place;
+  return layout === "plain" ? `${place}, plain layout${hashTags ? "" : " without hash tags"}` : place;
 }
 
 function addresses(text: string): string[] {

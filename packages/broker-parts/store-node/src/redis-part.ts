@@ -52,6 +52,7 @@ export class RedisPart {
   readonly copies: number;
   readonly #cleaning: Cleaning;
   readonly #logger: Logger;
+  readonly #hasHashTags: boolean;
   #use: RedisStoreUse | undefined;
   #slotOf: ((hostId: string) => number) | undefined;
 
@@ -64,6 +65,7 @@ export class RedisPart {
     this.location = redisLocation(redis);
     this.copies = copies;
     this.#logger = logger;
+    this.#hasHashTags = redis.hashTags ?? true;
     const retention = new Retention(config.store);
     const grace = new GracePeriod({ brokerId: config.nodeId, config: config.store, retention, now });
     this.retention = retention;
@@ -72,6 +74,7 @@ export class RedisPart {
       prefix,
       bucketMs,
       copies,
+      ...(redis.hashTags === false && { hashTags: false }),
       // An expiry that is too early deletes data, whereas the next cleaning corrects one that is too late.
       retentionMs: (hostId: string) => (grace.isLoaded ? retention.of(hostId) : longestRetentionMs),
       hostRetentionMs: (hostId: string) => retention.ofHost(hostId),
@@ -152,8 +155,9 @@ export class RedisPart {
     return this.store.current?.storeId ?? "";
   }
 
-  /** For each primary, a predicate for the hosts that it stores. The list is empty while the store is not open. */
+  /** For each primary, a predicate for the hosts that it stores. The list is empty while the store is not open, and without hash tags. */
   get shards(): ((hostId: string) => boolean)[] {
+    if (!this.#hasHashTags) return [];
     return (this.store.current?.servers?.primaries() ?? []).map(({ slots }) => (hostId) => {
       const slot = this.#slotOf!(hostId);
       return slots.some(([first, last]) => first <= slot && slot <= last);

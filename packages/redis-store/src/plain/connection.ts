@@ -152,6 +152,28 @@ export class Connection {
     }
   }
 
+  /**
+   * Like {@link run}, for commands with a tag each. Every primary gets one pipeline, so their order holds only within a primary.
+   *
+   * @throws {ServerError} as {@link run} does, once all pipelines have ended
+   */
+  async runSpread(
+    tags: readonly string[],
+    commands: readonly Command[],
+    options: PipelineOptions,
+  ): Promise<PipelineResult> {
+    const replies = new Array<unknown>(commands.length);
+    const byNode = Map.groupBy(commands.keys(), (i) => this.#nodeOf(tags[i]!));
+    const runs = Array.from(byNode.values(), async (places) => {
+      const own = places.map((i) => commands[i]!);
+      const result = await this.run(tags[places[0]!]!, own, options);
+      for (const [nth, i] of places.entries()) replies[i] = result.replies[nth];
+      return result.copies;
+    });
+    await Promise.allSettled(runs);
+    return { replies, copies: Math.min(...(await Promise.all(runs))) };
+  }
+
   #failed({ primary, use }: Node, error: unknown): ServerError {
     const client = this.#client;
     const isReply = error instanceof Error && error.name === "ReplyError";

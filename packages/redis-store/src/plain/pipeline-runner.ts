@@ -56,18 +56,20 @@ export class PipelineRunner {
     const confirmed = copies > 1 ? 1 + (await this.#waitOf(redis).replicas(copies - 1)) : 1;
     if (confirmed < copies) throw new TooFewCopies(`${confirmed} of ${copies} copies were confirmed in time`);
     const own = hops > 0 ? results.filter((_, i) => i % 2 === 1) : results;
-    const [redirection] = own.findLast(([error]) => error !== null) ?? [];
-    if (!redirection) return { replies: own.map(([, reply]) => reply), copies: confirmed };
-    const rest = await this.#follow(
-      redis,
-      redirection,
-      commands.filter((_, i) => own[i]![0] !== null),
-      options,
-      hops + 1,
+    const replies = own.map(([, reply]) => reply);
+    // Keys without hash tags may have moved to several servers. A redirection ends with the address.
+    const redirected = Map.groupBy(
+      [...own.keys()].filter((i) => own[i]![0] !== null),
+      (i) => own[i]![0]!.message.split(" ").at(-1),
     );
-    let next = 0;
-    const replies = own.map(([error, reply]) => (error === null ? reply : rest.replies[next++]));
-    return { replies, copies: Math.min(confirmed, rest.copies) };
+    let copiesMin = confirmed;
+    for (const places of redirected.values()) {
+      const moved = places.map((i) => commands[i]!);
+      const rest = await this.#follow(redis, own[places.at(-1)!]![0]!, moved, options, hops + 1);
+      for (const [nth, i] of places.entries()) replies[i] = rest.replies[nth];
+      copiesMin = Math.min(copiesMin, rest.copies);
+    }
+    return { replies, copies: copiesMin };
   }
 
   /**

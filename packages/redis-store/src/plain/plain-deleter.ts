@@ -9,7 +9,7 @@ import { lastValueCommands, lastValueEntry, lastValueFrom } from "./last-values.
 import { readHostEntry, readLatest } from "./plain-hosts.ts";
 import { readIndex } from "./plain-reader.ts";
 import { type SampleJson, sampleFromJson } from "./sample-json.ts";
-import { cutDataScript, removeEmptyHostScript, replaceFieldScript } from "./scripts.ts";
+import { deleteHostScript, replaceFieldScript } from "./scripts.ts";
 
 /** The data keys that are read in one round trip. */
 const keysPerPage = 64;
@@ -44,19 +44,66 @@ async function cutReports(context: PlainContext, hostId: string, filter: Deletio
       hostId,
       names.map((key) => ["HGETALL", key]),
     );
-    const commands = names.flatMap((key, i) =>
-      pairsOf(hashes[i]).flatMap(([field, json]): Command[] => {
-        const rest = restOf(json, (series) => filter.matches(hostId, series));
-        return rest === json ? [] : [["EVAL", cutDataScript, 2, key, keys.index(hostId), field, json, rest]];
-      }),
-    );
-    if (commands.length > 0) await servers.send(hostId, commands);
+    const cuts = timestamps.map((timestampMs, i) => ({
+      timestampMs,
+      key: names[i]!,
+      fields: pairsOf(hashes[i]).map(([name, json]) => ({
+        name,
+        json,
+        rest: restOf(json, (series) => filter.matches(hostId, series)),
+      })),
+    }));
+    await applyCuts(context, hostId, cuts);
     isLast = timestamps.length < keysPerPage;
     startMs = timestamps.at(-1)! + 1;
   }
 }
 
-/** Returns a report's JSON without the deleted series, or an empty string if none remain. Malformed JSON is returned as it is. */
+/** A data key, and each of its fields before and after a delete. */
+interface Cut {
+  readonly timestampMs: number;
+  readonly key: string;
+  readonly fields: readonly Readonly<Record<"name" | "json" | "rest", string>>[];
+}
+
+const emptyReport = "[]";
+
+/**
+ * A data key and the index may be on different servers. A report is therefore emptied first, then leaves the index, and is removed
+ * last. An interruption leaves neither a deleted sample that the cleaner would index again, nor an index entry without its key.
+ */
+async function applyCuts(
+  { servers, keys }: PlainContext,
+  hostId: string,
+  all: readonly Cut[],
+): Promise<void> {
+  const cuts = all.filter(({ fields }) => fields.some(({ json, rest }) => rest !== json));
+  const emptied = cuts.filter(({ fields }) => fields.every(({ rest }) => rest === emptyReport));
+  const index = keys.index(hostId);
+  const send = async (commands: readonly Command[]): Promise<readonly unknown[]> =>
+    commands.length === 0 ? [] : await servers.send(hostId, commands);
+  const fields = cuts.flatMap(({ key, fields }) => fields.map((field) => ({ key, ...field })));
+  await send(
+    fields
+      .filter(({ json, rest }) => rest !== json)
+      .map(({ key, name, json, rest }) => ["EVAL", replaceFieldScript, 1, key, name, json, rest]),
+  );
+  await send(emptied.map(({ key }) => ["ZREM", index, key]));
+  await send(
+    fields
+      .filter(({ rest }) => rest === emptyReport)
+      .map(({ key, name }) => ["EVAL", replaceFieldScript, 1, key, name, emptyReport, ""]),
+  );
+  // Another report with the same timestamp may have arrived meanwhile.
+  const exists = await send(emptied.map(({ key }) => ["EXISTS", key]));
+  await send(
+    emptied
+      .filter((_, i) => exists[i] === 1)
+      .map(({ key, timestampMs }) => ["ZADD", index, timestampMs, key]),
+  );
+}
+
+/** Returns a report's JSON without the deleted series. Malformed JSON is returned as it is. */
 function restOf(json: string, isDeleted: (series: Series) => boolean): string {
   let samples: { readonly json: SampleJson; readonly series: Series }[];
   try {
@@ -66,7 +113,7 @@ function restOf(json: string, isDeleted: (series: Series) => boolean): string {
   }
   const kept = samples.filter(({ series }) => !isDeleted(series));
   if (kept.length === samples.length) return json;
-  return kept.length === 0 ? "" : JSON.stringify(kept.map((sample) => sample.json));
+  return JSON.stringify(kept.map((sample) => sample.json));
 }
 
 /** Gives the series whose last value was deleted their newest remaining sample, and removes those that have none. */
@@ -123,12 +170,13 @@ async function updateHost(context: PlainContext, hostId: string, filter: Deletio
   const samples = (await readLatest(context, hostId))?.samples ?? [];
   const key = keys.host(hostId);
   const commands: Command[] = [];
+  let lastSeen: number | string = entry.lastSeenMs || "";
   if (filter.covers(entry.lastSeenMs)) {
-    const lastSeen = samples.length === 0 ? "" : newestMsOf(samples);
+    lastSeen = samples.length === 0 ? "" : newestMsOf(samples);
     commands.push(["EVAL", replaceFieldScript, 1, key, "last_seen", entry.lastSeenMs, lastSeen]);
   }
-  if (filter.removesHost(hostId, entry.metadata))
-    commands.push(["EVAL", removeEmptyHostScript, 2, key, keys.latest(hostId)]);
+  if (samples.length === 0 && filter.removesHost(hostId, entry.metadata))
+    commands.push(["EVAL", deleteHostScript, 1, key, lastSeen]);
   if (commands.length > 0) await servers.send(hostId, commands);
 }
 

@@ -7,6 +7,8 @@ import type { Command, PrimarySlots, ServerCommands } from "../servers/server-co
 import type { CallOptions, ServersEvents, ServersStatus, ServerUse } from "../servers/servers.ts";
 import { createTopologySource } from "../servers/topology-source.ts";
 import { Connection } from "./connection.ts";
+import type { PipelineOptions, PipelineResult } from "./pipeline-runner.ts";
+import type { PlainKeys } from "./plain-keys.ts";
 
 interface Connections {
   readonly writes: Connection;
@@ -16,6 +18,9 @@ interface Connections {
 /** The servers of a plain store. Writes and reads have a connection each, so that a query never waits behind a WAIT. */
 export class PlainServers extends EventEmitter<ServersEvents> implements ServerCommands, ServersStatus {
   readonly deployment: ServersStatus["deployment"];
+  /** Whether the keys of one host are on several primaries. Commands on such keys go by their key, and not by the given tag. */
+  readonly spreadsHosts: boolean;
+  readonly #keys: PlainKeys | undefined;
   readonly #options: ResolvedServersOptions & { readonly signal: AbortSignal };
   readonly #now: () => number;
   readonly #closed = new AbortController();
@@ -25,9 +30,12 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
   /** The primaries that the facts were last requested from. */
   #inspected = "";
 
-  constructor(options: ResolvedServersOptions, now: () => number) {
+  /** @param keys - needed for commands on the keys of hosts */
+  constructor(options: ResolvedServersOptions, now: () => number, keys?: PlainKeys) {
     super();
     this.deployment = options.endpoint.deployment;
+    this.spreadsHosts = this.deployment === "cluster" && keys?.hasHashTags === false;
+    this.#keys = keys;
     this.#options = { ...options, signal: this.#closed.signal };
     this.#now = now;
     this.#connections = this.#createConnections();
@@ -72,7 +80,7 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     commands: readonly Command[],
     { signal }: CallOptions = {},
   ): Promise<readonly unknown[]> {
-    return (await unlessAborted(this.writes.run(tag, commands), signal)).replies;
+    return (await unlessAborted(this.#run(this.writes, tag, commands), signal)).replies;
   }
 
   async read(
@@ -80,7 +88,23 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     commands: readonly Command[],
     { signal }: CallOptions = {},
   ): Promise<readonly unknown[]> {
-    return (await unlessAborted(this.reads.run(tag, commands), signal)).replies;
+    return (await unlessAborted(this.#run(this.reads, tag, commands), signal)).replies;
+  }
+
+  /** Like `send`, but waits until `copies` servers have each write. */
+  write(tag: string, commands: readonly Command[], copies: number): Promise<PipelineResult> {
+    return this.#run(this.writes, tag, commands, { copies });
+  }
+
+  #run(
+    connection: Connection,
+    tag: string,
+    commands: readonly Command[],
+    options: PipelineOptions = {},
+  ): Promise<PipelineResult> {
+    if (!this.spreadsHosts) return connection.run(tag, commands, options);
+    const tags = commands.map((command) => this.#keys?.untaggedKeyOf(command) ?? tag);
+    return connection.runSpread(tags, commands, options);
   }
 
   use(): readonly ServerUse[] {

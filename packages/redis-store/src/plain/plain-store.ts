@@ -57,7 +57,13 @@ import { SeriesLimiter } from "./series-limiter.ts";
 export type PlainRedisStoreOptions = Omit<
   RedisStoreOptions,
   "bucketMs" | "hostIdleMs" | "chunkCacheBytesMax"
->;
+> & {
+  /**
+   * Whether the host id in a key is in braces, as in `monitor:hosts:{web-1}`. Default true. Without them, a cluster spreads the keys
+   * of each host over all its shards. The choice is recorded in a new store, which cannot be opened with the other one.
+   */
+  readonly hashTags?: boolean;
+};
 
 /** Collaborators and options of a plain store. */
 export interface PlainRedisStoreDeps extends ServerWatchDeps {
@@ -98,12 +104,14 @@ export class PlainRedisStore implements MetricStore {
 
   /** @throws {RangeError | TypeError} when an option is invalid */
   constructor(deps: PlainRedisStoreDeps) {
-    const options = resolveStoreOptions(deps.options);
-    const keys = new PlainKeys(options.prefix);
-    const servers = new PlainServers(resolveServersOptions(withClientSettings(deps.servers)), deps.now);
+    const { hashTags = true, ...common } = deps.options ?? {};
+    if (typeof hashTags !== "boolean") throw new TypeError(`expected hashTags to be a boolean, got ${hashTags}`);
+    const options = resolveStoreOptions(common);
+    const keys = new PlainKeys(options.prefix, hashTags);
+    const servers = new PlainServers(resolveServersOptions(withClientSettings(deps.servers)), deps.now, keys);
     this.#context = { servers, keys, options, now: deps.now };
     this.#watch = new ServerWatch(
-      { servers, keys: keys.shared, layout: "plain", copies: options.copies },
+      { servers, keys: keys.shared, layout: "plain", hashTags, copies: options.copies },
       deps,
     );
     this.#limiter = new SeriesLimiter(this.#context);

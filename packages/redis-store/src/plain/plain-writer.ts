@@ -15,6 +15,7 @@ import { clocksDiffer, olderThanRetention } from "../write/write-results.ts";
 import type { PlainContext } from "./context.ts";
 import { expiryOf } from "./expiry.ts";
 import { lastValueCommands } from "./last-values.ts";
+import type { PipelineResult } from "./pipeline-runner.ts";
 import { sampleToJson } from "./sample-json.ts";
 import { addToIndexScript, setDataScript, setLastSeenScript } from "./scripts.ts";
 import type { SeriesLimiter } from "./series-limiter.ts";
@@ -93,7 +94,7 @@ export class PlainWriter {
   }
 
   async #store(hostId: string, reports: readonly Report[]): Promise<WriteFate[]> {
-    const { servers, keys, options } = this.#context;
+    const { keys, options } = this.#context;
     const retentionMs = options.retentionMs(hostId);
     const timestamps = reports.map(({ fragment }) => fragment.timestampMs);
     const newestMs = timestamps.reduce((a, b) => Math.max(a, b));
@@ -115,16 +116,12 @@ export class PlainWriter {
         fragmentId(fragment),
       ];
     });
-    const commands: Command[] = [
-      ...data,
+    const ofHost: Command[] = [
       ["EVAL", addToIndexScript, 1, keys.index(hostId), expiryOf(newestMs, retentionMs), ...indexEntries],
       ["EVAL", setLastSeenScript, 1, keys.host(hostId), hostExpiryMs, newestMs],
       ...lastValueCommands(keys.latest(hostId), newestSamples(reports), hostExpiryMs),
     ];
-    const [{ replies, copies }] = await Promise.all([
-      servers.writes.run(hostId, commands, { copies: options.copies }),
-      this.list(hostId),
-    ]);
+    const [{ replies, copies }] = await Promise.all([this.#run(hostId, data, ofHost), this.list(hostId)]);
     if (replies.slice(data.length).some((added) => Number(added) > 0)) this.#onNewSeries();
     return reports.map(({ refusedSamples }, i) =>
       replies[i] === 0
@@ -138,6 +135,15 @@ export class PlainWriter {
     );
   }
 
+  /** Writes the data keys before the index, because readers take an index entry without its key for a loss. */
+  async #run(hostId: string, data: readonly Command[], ofHost: readonly Command[]): Promise<PipelineResult> {
+    const { servers, options } = this.#context;
+    if (!servers.spreadsHosts) return await servers.write(hostId, [...data, ...ofHost], options.copies);
+    const first = await servers.write(hostId, data, options.copies);
+    const second = await servers.write(hostId, ofHost, options.copies);
+    return { replies: [...first.replies, ...second.replies], copies: Math.min(first.copies, second.copies) };
+  }
+
   /**
    * Adds a host to the list of hosts. Every write does this, which restores a list that was lost. Only the first call has to
    * succeed: in a cluster the list is on one server, and hosts on the others must be able to report while it is down.
@@ -147,7 +153,7 @@ export class PlainWriter {
     const isListed = this.#listed.has(hostId);
     const copies = isListed ? 1 : options.copies;
     try {
-      await servers.writes.run(keys.hostList, [["ZADD", keys.hostList, 0, hostId]], { copies });
+      await servers.write(keys.hostList, [["ZADD", keys.hostList, 0, hostId]], copies);
     } catch (error) {
       if (!isListed) throw error;
     }

@@ -1,6 +1,6 @@
 /*
- * The Lua scripts of the plain layout. Except for two of a delete, each touches one key, so it can follow that key while a
- * cluster moves its slot.
+ * The Lua scripts of the plain layout. Each touches one key, so it can follow that key while a cluster moves its slot, and
+ * needs no hash tag.
  *
  * The scripts of a write take the time at which the key expires as ARGV[1], in milliseconds. They also change their key every time,
  * even when it has the content already: WAIT only waits for what its own connection has written (R10).
@@ -59,20 +59,12 @@ return added`;
 export const deleteFieldScript = `
 return redis.call('HGET', KEYS[1], ARGV[1]) == ARGV[2] and redis.call('HDEL', KEYS[1], ARGV[1]) or 0`;
 
-/** Deletes a host's hash unless the host has reported since. ARGV: `last_seen` as it was read. Returns 1 if it was deleted. */
+/** Deletes a host's hash unless the host has reported since. ARGV: `last_seen` as it was read, or "". Returns 1 if it was deleted. */
 export const deleteHostScript = `
-return redis.call('HGET', KEYS[1], 'last_seen') == ARGV[1] and redis.call('UNLINK', KEYS[1]) or 0`;
+return (redis.call('HGET', KEYS[1], 'last_seen') or '') == ARGV[1] and redis.call('UNLINK', KEYS[1]) or 0`;
 
 /** Replaces a field unless it has changed since it was read. ARGV: field, value, the new value or an empty string to delete it. */
 export const replaceFieldScript: string = `
 ${evenWhenFull("KEYS[1]")}
 if redis.call('HGET', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end
 if ARGV[3] == '' then redis.call('HDEL', KEYS[1], ARGV[1]) else redis.call('HSET', KEYS[1], ARGV[1], ARGV[3]) end`;
-
-/** As {@link replaceFieldScript}, for a report. A data key that is left empty leaves the index, KEYS[2]. */
-export const cutDataScript: string = `${replaceFieldScript}
-if redis.call('EXISTS', KEYS[1]) == 0 then redis.call('ZREM', KEYS[2], KEYS[1]) end`;
-
-/** Deletes a host's hash unless the host has series. KEYS: host, last values. */
-export const removeEmptyHostScript = `
-return redis.call('EXISTS', KEYS[2]) == 0 and redis.call('UNLINK', KEYS[1]) or 0`;

@@ -60,6 +60,8 @@ export interface WatchedStore {
   readonly servers: ServerCommands;
   readonly keys: Pick<KeySpace, "mark" | "written" | "gaps" | "probe">;
   readonly layout: RedisLayout;
+  /** False if the keys of hosts have no hash tags, so that any server may have samples of any host. Default true. */
+  readonly hashTags?: boolean;
   /** Servers that must have a write before it is acknowledged. */
   readonly copies: number;
 }
@@ -87,12 +89,13 @@ export class ServerWatch {
   #isWatching = false;
 
   constructor(store: WatchedStore, deps: ServerWatchDeps) {
-    const { servers, keys, layout } = store;
+    const { servers, keys, layout, hashTags = true } = store;
     this.#store = store;
     this.#deps = deps;
     this.#marks = new StoreMarks({
       servers,
       layout,
+      hashTags,
       keyOf: (tag) => keys.mark(tag),
       newStoreId: () => randomBytes(8).toString("hex"),
       cluster: deps.cluster ?? (() => ""),
@@ -243,8 +246,9 @@ export class ServerWatch {
 
   /** Describes the losses that may affect a range of a host, except those that ended before `keptFromMs`. */
   lossesIn(request: TimeRange & { readonly hostId: string }, keptFromMs: number): string[] {
+    const slot = this.#store.hashTags === false ? undefined : slotOf(request.hostId);
     return this.#writeMarks.gaps
-      .filter((gap) => gap.endMs >= keptFromMs && touches(gap, slotOf(request.hostId), request))
+      .filter((gap) => gap.endMs >= keptFromMs && touches(gap, slot, request))
       .map(describeGap);
   }
 

@@ -13,6 +13,8 @@ export interface StoreMark {
   readonly version: number;
   /** Absent in the packed layout. */
   readonly layout?: string | undefined;
+  /** False if the keys of hosts have no hash tags; otherwise absent. */
+  readonly hashTags?: false | undefined;
   /** The name of the broker cluster that owns the store; empty until a cluster claims it. */
   readonly cluster: string;
   /** The id of the store. It is chosen at random with the first mark, and is the same on all primaries. */
@@ -34,6 +36,8 @@ export interface StoreMarksDeps {
   readonly servers: ServerCommands;
   /** A store of another layout is refused. Default `packed`. */
   readonly layout?: RedisLayout;
+  /** Whether the keys of hosts have hash tags. A store with the other kind of keys is refused. Default true. */
+  readonly hashTags?: boolean;
   /** Returns the key of the mark with a hash tag: `monitor:meta:{tag}`. */
   readonly keyOf: (tag: string) => string;
   /** Returns a new unique id for a store or a mark. */
@@ -54,6 +58,16 @@ const formats = {
   packed: { version: 1 },
   plain: { version: 2, layout: "plain" },
 } as const satisfies Record<RedisLayout, Partial<StoreMark>>;
+
+/** The mark's fields for the plain layout without hash tags. Releases up to 0.4.0 refuse its version. */
+const untaggedFormat = { version: 4, layout: "plain", hashTags: false } as const;
+
+function formatOf({
+  layout = "packed",
+  hashTags = true,
+}: StoreMarksDeps): Pick<StoreMark, "version" | "layout" | "hashTags"> {
+  return hashTags ? formats[layout] : untaggedFormat;
+}
 
 /** The version of the packed layout once it may have segments. Releases up to 0.2.0 refuse it. */
 const segmentsVersion = 3;
@@ -104,7 +118,7 @@ export class StoreMarks {
 
   constructor(deps: StoreMarksDeps) {
     this.#deps = deps;
-    this.#wantedVersion = formats[deps.layout ?? "packed"].version;
+    this.#wantedVersion = formatOf(deps).version;
   }
 
   /**
@@ -340,9 +354,9 @@ export class StoreMarks {
   /** Marks primaries, and returns the store id in their marks. If another broker marked them first, its id wins. */
   async #set(primaries: readonly PrimarySlots[], store: string): Promise<string> {
     if (primaries.length === 0) return store;
-    const { servers, keyOf, cluster, newStoreId, layout = "packed" } = this.#deps;
+    const { servers, keyOf, cluster, newStoreId } = this.#deps;
     const mark = encoded({
-      ...formats[layout],
+      ...formatOf(this.#deps),
       version: this.#wantedVersion,
       cluster: cluster(),
       store,
@@ -365,14 +379,20 @@ export class StoreMarks {
         "STORE_CORRUPT",
         `expected ${key} to be a mark, got ${JSON.stringify(text.slice(0, 80))}`,
       );
-    const { layout = "packed" } = this.#deps;
-    const version = layout === "packed" ? segmentsVersion : formats[layout].version;
+    const { layout = "packed", hashTags = true } = this.#deps;
+    const version = layout === "packed" ? segmentsVersion : formatOf(this.#deps).version;
     const stored = mark.layout ?? "packed";
     if (stored !== layout && Object.hasOwn(formats, stored))
       throw new StoreError(
         "STORE_UNUSABLE",
         `the keys beside ${key} have the ${stored} layout, not the ${layout} one: set store.redis.layout to ${stored}, ` +
           `or give the ${layout} layout another prefix or database`,
+      );
+    if ((mark.hashTags ?? true) !== hashTags)
+      throw new StoreError(
+        "STORE_UNUSABLE",
+        `the keys beside ${key} have ${hashTags ? "no hash tags" : "hash tags"}: set store.redis.hashTags to ${!hashTags}, ` +
+          "and use monctl migrate to convert them into another prefix or database",
       );
     if (mark.version > version)
       throw new StoreError(
@@ -402,8 +422,8 @@ export function hasTag({ slots }: PrimarySlots, tag: string): boolean {
 }
 
 /** Serializes a mark. The order of the keys is fixed, because the update script compares marks as strings. */
-function encoded({ version, layout, cluster, store, mark }: StoreMark): string {
-  return JSON.stringify({ version, layout, cluster, store, mark });
+function encoded({ version, layout, hashTags, cluster, store, mark }: StoreMark): string {
+  return JSON.stringify({ version, layout, hashTags, cluster, store, mark });
 }
 
 function parsed(text: string): StoreMark | undefined {
@@ -414,9 +434,16 @@ function parsed(text: string): StoreMark | undefined {
     return undefined;
   }
   if (typeof value !== "object" || value === null) return undefined;
-  const { version, layout, cluster, store, mark = "" } = value as Partial<Record<keyof StoreMark, unknown>>;
+  const {
+    version,
+    layout,
+    hashTags,
+    cluster,
+    store,
+    mark = "",
+  } = value as Partial<Record<keyof StoreMark, unknown>>;
   if (typeof version !== "number" || typeof cluster !== "string" || typeof store !== "string")
     return undefined;
   if (typeof mark !== "string" || (layout !== undefined && typeof layout !== "string")) return undefined;
-  return { version, layout, cluster, store, mark };
+  return { version, layout, ...(hashTags === false && { hashTags }), cluster, store, mark };
 }

@@ -416,11 +416,11 @@ function gapFrom(text: string): Gap[] {
 }
 
 /** Whether a gap overlaps a time range of a slot. */
-export function touches(gap: Gap, slot: number, { startMs, endMs }: TimeRange): boolean {
+export function touches(gap: Gap, slot: number | undefined, { startMs, endMs }: TimeRange): boolean {
   return (
     gap.startMs <= endMs &&
     gap.endMs >= startMs &&
-    gap.slots.some(([first, last]) => first <= slot && slot <= last)
+    (slot === undefined || gap.slots.some(([first, last]) => first <= slot && slot <= last))
   );
 }
 

@@ -9,7 +9,13 @@ import {
 import { addLeastUsers, deniedBy, leastUsers } from "../../../../tools/harness/redis/least-acl.ts";
 import type { ServerProgram } from "../../../../tools/harness/redis/redis-server.ts";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
-import { PlainRedisStore, type RedisLayout, RedisStore, type RedisStoreOptions } from "../../src/index.ts";
+import {
+  PlainRedisStore,
+  type PlainRedisStoreOptions,
+  type RedisLayout,
+  RedisStore,
+  type RedisStoreOptions,
+} from "../../src/index.ts";
 import { optionsOf } from "./servers.ts";
 
 /** The options of each store, so that it can be reopened. */
@@ -24,7 +30,7 @@ export interface ConformingStore {
   readonly program?: ServerProgram;
   /** Logs in as a user with only the permissions that docs/redis.md lists. */
   readonly hasLeastAcl?: boolean;
-  readonly options?: RedisStoreOptions;
+  readonly options?: RedisStoreOptions & PlainRedisStoreOptions;
   /** The number of random histories to run. */
   readonly histories: number;
   /** The number of random histories in the full run. Default 15. */

@@ -156,6 +156,8 @@ export interface BrokerConfig {
       readonly prefix: string;
       /** The schema always sets it; absent means `packed`. */
       readonly layout?: "packed" | "plain";
+      /** The schema always sets it; absent means true. */
+      readonly hashTags?: boolean;
       /** Divides an hour. */
       readonly bucketMs: number;
       readonly connectionsPerNode: number;

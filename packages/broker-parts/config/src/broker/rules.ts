@@ -188,6 +188,14 @@ export const rules: readonly Rule<BrokerConfig>[] = [
     },
   },
   {
+    paths: ["store.redis.hashTags", "store.redis.layout"],
+    isMessage: true,
+    check({ store: { kind, redis } }) {
+      if (kind !== "redis" || redis.hashTags !== false || redis.layout === "plain") return undefined;
+      return "store.redis.hashTags false needs store.redis.layout plain: the packed layout keeps the keys of a host in one slot";
+    },
+  },
+  {
     paths: ["store.retentionRules", "store.redis.layout"],
     isMessage: true,
     check({ store }) {

@@ -103,6 +103,12 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
     description:
       "The layout `packed` is compact and fast; `plain` is JSON that other programs can read. `monctl migrate` moves data from one to the other.",
   }),
+  hashTags: key(boolean(), {
+    default: true,
+    restart: true,
+    description:
+      "Puts the host id of each key in braces. `false` gives keys such as `monitor:hosts:web-1`, and needs a new store with the plain layout.",
+  }),
   bucketMs: key(duration({ min: 1, max: hour }), {
     default: hour,
     restart: true,
