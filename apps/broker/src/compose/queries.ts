@@ -84,6 +84,8 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     exportLimiter: new ConcurrencyLimiter(exportsMax, "exports"),
     longestRetentionMs: () => storage.storeNode.retention.longestMs,
     descriptions,
+    replicaLagMsMax: () =>
+      storage.storeNode.redis === undefined ? 0 : (context.inForce.config.store.redis.replicaLagMsMax ?? 0),
     samplesMax: unmeteredSamplesMax(config.query),
     timeoutMs: config.query.timeoutMs,
   };

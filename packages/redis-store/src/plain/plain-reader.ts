@@ -10,7 +10,7 @@ import {
 import { ColumnBuilder } from "@mon/store/driver";
 import { isHostId } from "../keys/key-space.ts";
 import { clockSkewMsMax } from "../servers/clock-skew.ts";
-import { pairsOf } from "../servers/server-commands.ts";
+import { type Command, pairsOf } from "../servers/server-commands.ts";
 import { reasonOf } from "../wire/reason.ts";
 import type { PlainContext } from "./context.ts";
 import { type SampleJson, sampleFromJson } from "./sample-json.ts";
@@ -31,24 +31,25 @@ const batchKeysMax = 512;
 /** The number of problems after which a slice lists no more. */
 const missingMax = 10;
 
+/** Runs commands on the keys of one host. */
+type ReadCommands = (commands: readonly Command[]) => Promise<readonly unknown[]>;
+
 /** Reads the data keys of a range in order of time: ZRANGEBYSCORE on the index, then one pipeline for a batch of keys. */
 export async function* readReports(
   context: PlainContext,
   request: ReadRequest,
+  read: ReadCommands = (commands) => context.servers.read(request.hostId, commands),
 ): AsyncGenerator<StoredReports> {
-  const { servers, keys, options, now } = context;
+  const { keys, options, now } = context;
   const { hostId, endMs, signal, wants = () => true } = request;
   // An older key may have expired before the cleaner has removed it from the index.
   const keptFromMs = now() - options.retentionMs(hostId) + clockSkewMsMax;
   for (let startMs = request.startMs, limit = firstBatchKeys; ; ) {
     signal?.throwIfAborted();
-    const timestamps = await readIndex(context, hostId, { startMs, endMs }, limit);
+    const timestamps = await readIndex(context, hostId, { startMs, endMs }, limit, read);
     if (timestamps.length === 0) return;
     const names = timestamps.map((timestampMs) => keys.metrics(hostId, timestampMs));
-    const hashes = await servers.read(
-      hostId,
-      names.map((key) => ["HGETALL", key]),
-    );
+    const hashes = await read(names.map((key) => ["HGETALL", key]));
     let bytes = 1;
     for (const [i, timestampMs] of timestamps.entries()) {
       const fields = pairsOf(hashes[i]).filter(([field]) => field === "data" || field.startsWith("data:"));
@@ -87,26 +88,53 @@ export async function* readSlices(
 ): AsyncGenerator<ColumnSlice> {
   const builder = new ColumnBuilder(() => true);
   const missing = [...losses];
+  let ageMs = 0;
+  const onLag = (lagMs: number): void => {
+    ageMs = Math.max(ageMs, lagMs);
+  };
+  const read = request.ageMsMax ? fromReplicas(context, request.hostId, request.ageMsMax, onLag) : undefined;
   const take = (range: TimeRange): ColumnSlice => {
     const slice = {
       ...range,
       columns: builder.take(),
       conflicts: builder.conflicts,
       missing: missing.splice(0),
+      ...(ageMs > 0 && { ageMs }),
     };
+    ageMs = 0;
     builder.conflicts = 0;
     builder.samples = 0;
     return slice;
   };
   let { startMs } = request;
-  for await (const stored of readReports(context, request)) {
+  for await (const stored of readReports(context, request, read)) {
     for (const bytes of stored.reports) builder.add(stored.timestampMs, bytes);
     if (missing.length < missingMax) missing.push(...stored.missing);
     if (builder.samples < sliceSamplesMax) continue;
     yield take({ startMs, endMs: stored.timestampMs });
     startMs = stored.timestampMs + 1;
   }
-  if (builder.samples > 0 || missing.length > 0) yield take({ startMs, endMs: request.endMs });
+  if (builder.samples > 0 || missing.length > 0 || ageMs > 0) yield take({ startMs, endMs: request.endMs });
+}
+
+/** Reads from replicas that lag by no more than `ageMsMax`, and otherwise from primaries. */
+function fromReplicas(
+  { servers, replicas }: PlainContext,
+  hostId: string,
+  ageMsMax: number,
+  onLag: (lagMs: number) => void,
+): ReadCommands {
+  return async (commands) => {
+    const { replies, ageMs } = await replicas.read(hostId, commands, ageMsMax);
+    onLag(ageMs);
+    // The index may have come from a server that is further ahead, so only the primary can tell that a data key is missing.
+    const isUsable = (reply: unknown, i: number): boolean =>
+      Array.isArray(reply) && (reply.length > 0 || commands[i]![0] !== "HGETALL");
+    const rest = commands.filter((_, i) => !isUsable(replies[i], i));
+    const ofPrimaries = rest.length === 0 ? [] : await servers.read(hostId, rest);
+    let next = 0;
+    return replies.map((reply, i) => (isUsable(reply, i) ? reply : ofPrimaries[next++]));
+  };
 }
 
 /** Returns the first timestamps that a host's index has in a range. */
@@ -115,10 +143,11 @@ export async function readIndex(
   hostId: string,
   { startMs, endMs }: TimeRange,
   limit: number,
+  read: ReadCommands = (commands) => servers.read(hostId, commands),
 ): Promise<number[]> {
   // The negated comparison also catches NaN bounds.
   if (!isHostId(hostId) || !(startMs <= endMs)) return [];
-  const [entries] = await servers.read(hostId, [
+  const [entries] = await read([
     ["ZRANGEBYSCORE", keys.index(hostId), startMs, endMs, "WITHSCORES", "LIMIT", 0, limit],
   ]);
   return pairsOf(entries).map(([, score]) => Number(score));

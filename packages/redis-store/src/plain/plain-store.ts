@@ -47,6 +47,7 @@ import { hostIds, mapHosts, readHostEntry, readLatest, selectSeries, writeMetada
 import { PlainKeys } from "./plain-keys.ts";
 import { PlainQueue, type PlainQueueOptions } from "./plain-queue.ts";
 import { readIndex, readReports, readSlices } from "./plain-reader.ts";
+import { PlainReplicas } from "./plain-replicas.ts";
 import { PlainServers } from "./plain-servers.ts";
 import { listUsage } from "./plain-usage.ts";
 import { PlainWriter } from "./plain-writer.ts";
@@ -67,7 +68,7 @@ export type PlainRedisStoreOptions = Omit<
 
 /** Collaborators and options of a plain store. */
 export interface PlainRedisStoreDeps extends ServerWatchDeps {
-  /** The servers and connection settings. `connectionsPerNode`, `bulkBytesMax` and the circuit breaker's options do not apply. */
+  /** The servers and connection settings. `connectionsPerNode`, `bulkBytesMax` and the circuit breaker's options apply only to reads from replicas. */
   readonly servers: PlainServersOptions;
   readonly options?: PlainRedisStoreOptions;
   readonly queue?: PlainQueueOptions;
@@ -105,11 +106,14 @@ export class PlainRedisStore implements MetricStore {
   /** @throws {RangeError | TypeError} when an option is invalid */
   constructor(deps: PlainRedisStoreDeps) {
     const { hashTags = true, ...common } = deps.options ?? {};
-    if (typeof hashTags !== "boolean") throw new TypeError(`expected hashTags to be a boolean, got ${hashTags}`);
+    if (typeof hashTags !== "boolean")
+      throw new TypeError(`expected hashTags to be a boolean, got ${hashTags}`);
     const options = resolveStoreOptions(common);
     const keys = new PlainKeys(options.prefix, hashTags);
-    const servers = new PlainServers(resolveServersOptions(withClientSettings(deps.servers)), deps.now, keys);
-    this.#context = { servers, keys, options, now: deps.now };
+    const settings = withClientSettings(deps.servers);
+    const servers = new PlainServers(resolveServersOptions(settings), deps.now, keys);
+    const replicas = new PlainReplicas(settings, keys, deps.now);
+    this.#context = { servers, replicas, keys, options, now: deps.now };
     this.#watch = new ServerWatch(
       { servers, keys: keys.shared, layout: "plain", hashTags, copies: options.copies },
       deps,
@@ -165,6 +169,7 @@ export class PlainRedisStore implements MetricStore {
     await Promise.allSettled([this.#opening, ...this.#writes]);
     if (this.#isOpen) await this.#watch.close();
     this.#context.servers.close();
+    await this.#context.replicas.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -195,7 +200,6 @@ export class PlainRedisStore implements MetricStore {
     return results;
   }
 
-  /** Always reads from the primary, whatever `ageMsMax` allows. */
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
     this.#assertOpen();
     const { now, options } = this.#context;

@@ -39,7 +39,8 @@ export function commandsOf(servers: Servers, copies = 1): ServerCommands {
   };
 }
 
-function batchOf(tag: string, commands: readonly Command[]): SlotBatch {
+/** Encodes commands for the slot of a tag. */
+export function batchOf(tag: string, commands: readonly Command[]): SlotBatch {
   const writer = new CommandWriter();
   for (const command of commands) {
     writer.begin(command.length);
@@ -48,7 +49,8 @@ function batchOf(tag: string, commands: readonly Command[]): SlotBatch {
   return { slot: slotOf(tag), commands: writer.take(), count: commands.length };
 }
 
-function repliesOf([outcome]: readonly (SlotOutcome | ReadOutcome)[]): unknown[] {
+/** Decodes the replies of the first outcome. @throws {ServerError} if it, or any of its commands, has failed */
+export function repliesOf([outcome]: readonly (SlotOutcome | ReadOutcome)[]): unknown[] {
   if (outcome!.error !== undefined) throw outcome!.error;
   return outcome!.replies.map(decoded);
 }

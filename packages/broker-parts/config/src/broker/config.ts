@@ -163,6 +163,8 @@ export interface BrokerConfig {
       readonly connectionsPerNode: number;
       readonly commandTimeoutMs: number;
       readonly copies: number;
+      /** The schema always sets it; absent means 0. */
+      readonly replicaLagMsMax?: number;
       readonly hostRetentionMs: number;
       readonly queueRetentionMs: number;
       readonly cleanIntervalMs: number;

@@ -8,7 +8,15 @@ import type { Parameters } from "./parameters.ts";
 export interface PrometheusRoutesDeps
   extends Pick<
     QueryDeps,
-    "source" | "limiter" | "samplesMax" | "timeoutMs" | "clock" | "clockProblem" | "draining" | "runner"
+    | "source"
+    | "limiter"
+    | "samplesMax"
+    | "timeoutMs"
+    | "clock"
+    | "clockProblem"
+    | "draining"
+    | "runner"
+    | "replicaLagMsMax"
   > {
   /** The broker's version, as semver. */
   readonly version: string;

@@ -1,4 +1,5 @@
 import type { QueryRange } from "@mon/promql";
+import { lagWarnings, withReplicas } from "@mon/query-node/internal";
 import { evaluateTask, lookUpRange, storedSeriesOf } from "@mon/query-node/internal-engine";
 import { type Answer, type Call, truncated } from "./endpoint.ts";
 
@@ -7,7 +8,8 @@ export async function answerQuery(call: Call, at: number | QueryRange): Promise<
   const { deps, parameters, attempt, signal } = call;
   const { results, runner } = deps;
   const [query, limit, lookBackMs] = [parameters.text("query"), parameters.limit(), parameters.lookBackMs()];
-  const view = deps.source.view();
+  const lagMsMax = typeof at === "number" ? 0 : (deps.replicaLagMsMax?.() ?? 0);
+  const { view, lagMs } = withReplicas(deps.source.view(), lagMsMax);
   // The cache holds results for the default look-back only.
   const known =
     typeof at !== "number" && results.isEnabled && lookBackMs === undefined
@@ -22,8 +24,9 @@ export async function answerQuery(call: Call, at: number | QueryRange): Promise<
     body = [],
     missing,
   } = await evaluateTask(runner, attempt, task, storedSeriesOf(view));
-  known?.finish(missing.length === 0 ? series : undefined);
+  known?.finish(missing.length === 0 && lagMs() === 0 ? series : undefined);
   for (const reason of missing) call.missing.add(reason);
-  const { warnings, infos, seriesCount } = value;
+  const { infos, seriesCount } = value;
+  const warnings = [...value.warnings, ...lagWarnings(lagMs())];
   return { data: body, warnings: seriesCount > limit ? [...warnings, truncated] : warnings, infos };
 }

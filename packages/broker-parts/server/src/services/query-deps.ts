@@ -22,6 +22,8 @@ export interface QueryDeps {
   readonly limiter: ConcurrencyLimiter;
   /** Admits and evaluates queries. By default they run on the main thread. */
   readonly runner?: QueryRunner;
+  /** Returns how far a replica may lag for PromQL range queries to read it. By default, and with 0, they read primaries. */
+  readonly replicaLagMsMax?: () => number;
   readonly samplesMax: number;
   readonly timeoutMs: number;
   /** Aborted when the broker stops. */

@@ -133,6 +133,12 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
     description:
       "Number of servers, including the primary, that must have a report before it is acknowledged (WAIT). While fewer respond, reports are refused.",
   }),
+  replicaLagMsMax: key(duration({ min: 0, max: 10 * minute }), {
+    default: 0,
+    restart: false,
+    description:
+      "Lets PromQL range queries read replicas that lag by no more than this. 0 turns it off. Rules and instant queries always read primaries.",
+  }),
   hostRetentionMs: key(retention, {
     default: 30 * day,
     restart: false,
