@@ -40,6 +40,11 @@ it("takes series as Telegraf has them, at the address and with the headers of th
   expect((await broker.query.queryLatest({ name: "cpu_usage_idle" })).hosts).toMatchObject([
     { hostId: "web-1" },
   ]);
+
+  // Telegraf repeats a batch after every status of a failure that is not in this list.
+  const final: number[] = JSON.parse(/non_retryable_statuscodes = (.+)/.exec(output!)![1]!);
+  const tooOld = writeBody([{ labels, samples: [[1_000_000_000_000, 1]] }]);
+  expect(final).toContain((await fetch(urlIn(output!), { method: "POST", headers, body: tooOld })).status);
 });
 
 it.each([

@@ -1,7 +1,9 @@
 import type { IncomingMessage } from "node:http";
+import { Code, ConnectError } from "@connectrpc/connect";
 import { decompress, decompressedSize } from "@mon/base/snappy";
 import type { ByteBudget } from "@mon/intake";
 import { isOutOfRoom, Reservation, readBody } from "@mon/rpc";
+import { decompressedBody } from "@mon/rpc/internal";
 import { buffers } from "./buffers.ts";
 import { Refusal } from "./refusal.ts";
 
@@ -10,16 +12,22 @@ export interface Body extends AsyncDisposable {
   readonly bytes: Buffer;
 }
 
+/** The first bytes of a zstd frame, in little-endian order. No valid Snappy block begins with them. */
+const zstdMagic = 0xfd2fb528;
+
 /**
- * Reads and decompresses a Snappy-compressed body. Its bytes are reserved in the budget as they arrive.
+ * Reads and decompresses a body in Snappy or zstd. Its first bytes decide which, because vmagent sends blocks from its disk queue
+ * under the header of its current protocol. Its bytes are reserved in the budget as they arrive.
  *
  * @param bytesMax - applies both before and after decompression
- * @throws {Refusal} 413 if the body is too large, 400 if it is not valid Snappy, 503 if the budget is exhausted
+ * @param rewrite - returns the bytes that replace the decompressed ones
+ * @throws {Refusal} 413 if the body is too large, 400 if it cannot be decompressed, 503 if the budget is exhausted
  */
-export async function readSnappy(
+export async function readCompressed(
   request: IncomingMessage,
   bytesMax: number,
   budget: ByteBudget,
+  rewrite?: (bytes: Buffer) => Buffer,
 ): Promise<Body> {
   const declared = Number(request.headers["content-length"] ?? 0);
   if (declared > bytesMax) throw tooLarge(declared, bytesMax);
@@ -27,15 +35,15 @@ export async function readSnappy(
   try {
     const compressed = await readBody(request, bytesMax, (bytes) => buffers.take(bytes), reservation);
     if (compressed === undefined) throw tooLarge("more", bytesMax);
-    const size = decompressedSize(compressed);
-    if (size > bytesMax) throw tooLarge(size, bytesMax);
-    await reservation.add(size);
-    const bytes = decompressBody(compressed, buffers.take(size).subarray(0, size));
+    const isZstd = compressed.length >= 4 && compressed.readUInt32LE(0) === zstdMagic;
+    const sent = await (isZstd ? fromZstd : fromSnappy)(compressed, bytesMax, reservation);
     buffers.give(compressed);
+    const bytes = rewrite?.(sent) ?? sent;
+    if (bytes !== sent) await reservation.add(bytes.length);
     return {
       bytes,
       async [Symbol.asyncDispose]() {
-        buffers.give(bytes);
+        if (!isZstd) buffers.give(sent);
         reservation[Symbol.dispose]();
       },
     };
@@ -48,13 +56,29 @@ export async function readSnappy(
   }
 }
 
-function tooLarge(bytes: number | "more", bytesMax: number): Refusal {
+/** The error for a body that has more than `bytesMax` bytes. */
+export function tooLarge(bytes: number | "more", bytesMax: number): Refusal {
   return new Refusal(413, `expected at most ${bytesMax} bytes, got ${bytes}: send smaller requests`);
 }
 
-function decompressBody(compressed: Buffer, output: Buffer): Buffer {
+async function fromZstd(compressed: Buffer, bytesMax: number, reservation: Reservation): Promise<Buffer> {
   try {
-    return decompress(compressed, output);
+    return await decompressedBody("zstd", compressed, bytesMax, reservation);
+  } catch (error) {
+    if (!(error instanceof ConnectError) || isOutOfRoom(error)) throw error;
+    const { code, rawMessage } = error as ConnectError;
+    throw code === Code.ResourceExhausted ? tooLarge("more", bytesMax) : new Refusal(400, rawMessage);
+  }
+}
+
+/** The result is from the pool of buffers. An empty body, with which people and probes test an endpoint, stays empty. */
+async function fromSnappy(compressed: Buffer, bytesMax: number, reservation: Reservation): Promise<Buffer> {
+  const size = decompressedSize(compressed);
+  if (size > bytesMax) throw tooLarge(size, bytesMax);
+  await reservation.add(size);
+  const output = buffers.take(size).subarray(0, size);
+  try {
+    return compressed.length === 0 ? output : decompress(compressed, output);
   } catch (cause) {
     throw new Refusal(400, `the body is not compressed with Snappy: ${(cause as Error).message}`);
   }

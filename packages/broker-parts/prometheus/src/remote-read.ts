@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { ByteBudget } from "@mon/intake";
 import type { SeriesSource } from "@mon/promql";
 import type { ConcurrencyLimiter, Route } from "@mon/rpc";
-import { readSnappy } from "./body.ts";
+import { readCompressed } from "./body.ts";
 import { asSentByReplicas, type KnownReplicas } from "./ha/stored-labels.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import { readAnswer } from "./read-answer.ts";
@@ -52,7 +52,7 @@ export function createRemoteRead(deps: RemoteReadDeps): Route {
     const signal = AbortSignal.any([gone.signal, deps.draining, AbortSignal.timeout(deps.timeoutMs)]);
     let leave: (() => void) | undefined;
     try {
-      await using body = await readSnappy(request, requestBytesMax, deps.budget);
+      await using body = await readCompressed(request, requestBytesMax, deps.budget);
       const wanted = readRequestOf(body.bytes);
       leave = (await deps.limiter.wait?.(signal)) ?? deps.limiter.enter();
       const { source, missing } = await deps.open();

@@ -8,8 +8,9 @@ import {
   type RejectionDetail,
 } from "@mon/intake";
 import { type Caller, type Route, stopping } from "@mon/rpc";
-import { readSnappy } from "./body.ts";
+import { readCompressed } from "./body.ts";
 import { buffers } from "./buffers.ts";
+import { extraLabelsOf, withExtraLabels } from "./extra-labels.ts";
 import { PairSampler } from "./ha/pair-sampler.ts";
 import { type HaPairs, ReplicaFilter } from "./ha/replica-filter.ts";
 import { SentHistograms } from "./histograms/sent-histograms.ts";
@@ -66,6 +67,13 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
   const sampler = new PairSampler();
   const { haPairs } = deps;
   return async (request, response, { caller }) => {
+    const query = new URLSearchParams(/\?(.*)/.exec(request.url ?? "")?.[1]);
+    if (query.get("get_vm_proto_version")) {
+      // Older releases of vmagent ask this once, and then send zstd.
+      request.resume();
+      response.writeHead(200, { "content-type": "text/plain; charset=utf-8" }).end("1");
+      return;
+    }
     const { address } = caller;
     const samples = new Tally("sample");
     const histograms = new Tally("native histogram");
@@ -76,7 +84,11 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
     try {
       version = versionOf(request);
       if (deps.draining.aborted) throw new Refusal(503, stopping().rawMessage, "restarting");
-      await using body = await readSnappy(request, deps.bodyBytesMax, deps.budget);
+      const extra = version === 1 ? extraLabelsOf(query) : undefined;
+      const addLabels = extra?.size
+        ? (sent: Buffer) => withExtraLabels(sent, extra, deps.bodyBytesMax)
+        : undefined;
+      await using body = await readCompressed(request, deps.bodyBytesMax, deps.budget, addLabels);
       recent.advance(performance.now());
       const filter = haPairs && new ReplicaFilter(haPairs, body.bytes, version);
       const bytes = filter?.apply() ?? body.bytes;
@@ -98,7 +110,8 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
         histograms.written += filter.discarded.histograms;
       }
       problem = [...samples.problems(), ...histograms.problems()].join("\n");
-      if (problem !== "") status = 400;
+      // After a 400, vmagent and vmalert would send these samples again in Snappy, and stop using zstd.
+      if (problem !== "") status = "x-victoriametrics-remote-write-version" in request.headers ? 409 : 400;
     } catch (error) {
       if (error instanceof MalformedRequest) status = 400;
       else if (error instanceof Refusal) status = error.status;
@@ -186,17 +199,28 @@ class Tally {
   }
 }
 
-/** @throws {Refusal} 415 if the content type or encoding is not that of remote write */
+/**
+ * As in Prometheus, both headers may be absent. VictoriaMetrics also accepts zstd, and Telegraf's default type.
+ *
+ * @throws {Refusal} 415 if the content type or encoding is not that of remote write
+ */
 function versionOf({ headers }: IncomingMessage): WriteVersion {
-  const { "content-type": type = "", "content-encoding": encoding = "" } = headers;
-  if (encoding !== "snappy")
-    throw new Refusal(415, `content-encoding: expected snappy, got ${encoding.slice(0, 64) || "none"}`);
-  const [media, proto = "prometheus.WriteRequest"] = type.split(/;\s*proto=/);
-  if (media?.trim().toLowerCase() === "application/x-protobuf") {
+  const version = versionOfType(headers["content-type"] ?? "");
+  const encoding = headers["content-encoding"]?.toLowerCase() || "snappy";
+  if (encoding === "snappy" || (encoding === "zstd" && version === 1)) return version;
+  const expected = version === 1 ? "snappy or zstd" : "snappy";
+  throw new Refusal(415, `content-encoding: expected ${expected}, got ${encoding.slice(0, 64)}`);
+}
+
+function versionOfType(type: string): WriteVersion {
+  const [media = "", proto = "prometheus.WriteRequest"] = type
+    .replace(/;\s*charset=[^;]*/i, "")
+    .split(/;\s*proto=/);
+  if (["application/x-protobuf", "text/plain", ""].includes(media.trim().toLowerCase())) {
     if (proto === "prometheus.WriteRequest") return 1;
     if (proto === "io.prometheus.write.v2.Request") return 2;
   }
   const expected =
     "application/x-protobuf, with proto=prometheus.WriteRequest or proto=io.prometheus.write.v2.Request";
-  throw new Refusal(415, `content-type: expected ${expected}, got ${type.slice(0, 128) || "none"}`);
+  throw new Refusal(415, `content-type: expected ${expected}, got ${type.slice(0, 128)}`);
 }

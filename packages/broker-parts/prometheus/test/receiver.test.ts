@@ -1,5 +1,6 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import { zstdCompressSync } from "node:zlib";
 import { ByteBudget, Intake } from "@mon/intake";
 import type { Route } from "@mon/rpc";
 import { MemoryStore } from "@mon/store";
@@ -171,4 +172,61 @@ it("takes many requests at once, although each needs more room than the budget h
     Array.from({ length: 20 }, () => post(body, { "content-type": "application/x-protobuf" })),
   );
   expect(answers.map(({ status }) => status)).toEqual(Array(20).fill(204));
+});
+
+describe("the habits of other senders", () => {
+  const message = encodeWrite([up(labels)]);
+  const type = { "content-type": "application/x-protobuf" };
+  const vmagent = { ...type, "content-encoding": "zstd", "x-victoriametrics-remote-write-version": "1" };
+
+  function send(body: Uint8Array, headers: Readonly<Record<string, string>>, query = ""): Promise<Response> {
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/?${query}`;
+    return fetch(url, { method: "POST", headers, body: body as Buffer<ArrayBuffer> });
+  }
+
+  it.each([
+    ["no headers, as Prometheus does", snappy.compress(message), {}],
+    ["Telegraf's default type", snappy.compress(message), { "content-type": "text/plain; charset=utf-8" }],
+    ["vmagent's zstd", zstdCompressSync(message), vmagent],
+    ["Snappy from vmagent's queue that is declared as zstd", snappy.compress(message), vmagent],
+    [
+      "zstd from that queue that is declared as Snappy",
+      zstdCompressSync(message),
+      { ...type, "content-encoding": "snappy" },
+    ],
+  ])("accepts %s", async (_, body, headers) => {
+    expect((await send(body, headers)).status).toBe(204);
+    expect(await storedSeries()).toEqual([[labels, 1]]);
+    expect(rejected).toEqual(new Map());
+  });
+
+  it("counts neither the handshake of an older vmagent nor an empty body as a loss", async () => {
+    const handshake = await send(new Uint8Array(), type, "get_vm_proto_version=1");
+    expect([handshake.status, await handshake.text()]).toEqual([200, "1"]);
+    expect((await send(new Uint8Array(), type)).status).toBe(204);
+    expect(rejected).toEqual(new Map());
+  });
+
+  it("answers a partly rejected block of vmagent with the status after which it is not sent again", async () => {
+    const response = await send(zstdCompressSync(encodeWrite([up(labels), up({ job: "test" })])), vmagent);
+    expect([response.status, await response.text()]).toEqual([
+      409,
+      expect.stringContaining("1 sample rejected"),
+    ]);
+    expect(await storedSeries()).toEqual([[labels, 1]]);
+  });
+
+  it.each([
+    ["is too large when decompressed", zstdCompressSync(Buffer.alloc(100_001)), 413],
+    ["is cut off", zstdCompressSync(message).subarray(0, -5), 400],
+  ])("refuses zstd that %s", async (_, body, status) => {
+    expect((await send(body, vmagent)).status).toBe(status);
+  });
+
+  it("adds the labels of extra_label, which replace those of the series", async () => {
+    const query = "extra_label=job=other&extra_label=zone=a%3Db";
+    expect((await send(snappy.compress(message), type, query)).status).toBe(204);
+    expect(await storedSeries()).toEqual([[{ ...labels, job: "other", zone: "a=b" }, 1]]);
+    expect((await send(snappy.compress(message), type, "extra_label=zone")).status).toBe(400);
+  });
 });

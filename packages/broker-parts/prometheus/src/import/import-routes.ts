@@ -2,10 +2,11 @@ import type { IncomingMessage } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { RejectionDetail } from "@mon/intake";
 import { type Route, type Routes, stopping } from "@mon/rpc";
+import { extraLabelsOf } from "../extra-labels.ts";
 import { parseEpochTime, readExposition } from "../formats/exposition.ts";
 import { readJsonLines } from "../formats/json-lines.ts";
 import { readNativeStream } from "../formats/native-stream.ts";
-import { type LabelPair, MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
+import { MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
 import { Refusal, reasonsByStatus } from "../refusal.ts";
 import { ImportTally, samplesWere } from "./import-tally.ts";
 import type { Importer } from "./importer.ts";
@@ -144,17 +145,6 @@ function timestampOf(query: URLSearchParams): number | undefined {
   } catch (error) {
     throw error instanceof MalformedInput ? new Refusal(400, `timestamp: ${error.message}`) : error;
   }
-}
-
-/** The labels of the parameters `extra_label=name=value`, which `vmctl --vm-extra-label` sends. */
-function extraLabelsOf(query: URLSearchParams): ReadonlyMap<string, string> {
-  return new Map(
-    query.getAll("extra_label").map((text): LabelPair => {
-      const split = text.indexOf("=");
-      if (split > 0) return [text.slice(0, split), text.slice(split + 1)];
-      throw new Refusal(400, `extra_label: expected name=value, got ${JSON.stringify(text.slice(0, 128))}`);
-    }),
-  );
 }
 
 /** Adds labels to each series. They replace existing labels with the same names. */
