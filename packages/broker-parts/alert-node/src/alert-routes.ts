@@ -9,6 +9,7 @@ import {
   RuleGroupSchema,
   RuleKind,
 } from "@mon/proto";
+import { sendBody } from "@mon/rpc/internal";
 import type { AllAlerts } from "./alert-directory.ts";
 
 /** Writes the response of Prometheus's `/api/v1/rules` or `/api/v1/alerts`. */
@@ -25,8 +26,12 @@ export function answerAlerts(
       ? { groups: groupsData(groups, searchParams) }
       : { alerts: groups.flatMap(({ rules }) => rules.flatMap(alertsData)) };
   const warnings = missingBrokerIds.map((id) => `broker ${id} does not answer, and its rules are missing`);
-  response.writeHead(200, { "content-type": "application/json", "cache-control": "no-store" });
-  response.end(JSON.stringify({ status: "success", data, ...(warnings.length > 0 && { warnings }) }));
+  send(response, 200, { status: "success", data, ...(warnings.length > 0 && { warnings }) });
+}
+
+function send(response: ServerResponse, status: number, body: unknown): void {
+  const headers = { "content-type": "application/json", "cache-control": "no-store" };
+  sendBody(response, status, headers, JSON.stringify(body));
 }
 
 const kinds = { alert: RuleKind.ALERTING, record: RuleKind.RECORDING } as const;

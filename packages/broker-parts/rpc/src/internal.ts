@@ -13,3 +13,4 @@ export {
 export { type MemberGate, servePeers } from "./peer-service.ts";
 export { decompressedBody, isBodyEncoding } from "./read-body.ts";
 export type { RouteCall } from "./routes.ts";
+export { acceptsGzip, gzipBytesMin, gzipOptions, sendBody } from "./send-body.ts";

@@ -1,5 +1,6 @@
 import type { ServerResponse } from "node:http";
 import type { Route, Routes } from "@mon/rpc";
+import { sendBody } from "@mon/rpc/internal";
 import type { Registry } from "prom-client";
 import { sessionRoutes } from "./access/session.ts";
 import { findingText } from "./health/finding.ts";
@@ -34,8 +35,7 @@ export function httpRoutes({ lifecycle, metrics, readProblem }: HttpRouteDeps): 
     "GET /health": healthy,
 
     "GET /metrics": async (_request, response) => {
-      response.writeHead(200, { "content-type": metrics.contentType });
-      response.end(await metrics.metrics());
+      sendBody(response, 200, { "content-type": metrics.contentType }, await metrics.metrics());
     },
   };
 }

@@ -4,6 +4,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { ByteBudget } from "@mon/intake";
 import { Reservation } from "@mon/rpc";
 import type { RouteCall } from "@mon/rpc/internal";
+import { sendBody } from "@mon/rpc/internal";
 import { StoreError } from "@mon/store";
 import { userAgent } from "../notifiers/http-client.ts";
 import { tableFull } from "../posted/posted-alerts.ts";
@@ -139,9 +140,7 @@ function refusalOf(error: unknown): ApiError {
 }
 
 function send(response: ServerResponse, status: number, body: unknown): void {
-  response.writeHead(status, {
-    "cache-control": "no-store",
-    ...(body !== undefined && { "content-type": "application/json" }),
-  });
-  response.end(body === undefined ? undefined : `${JSON.stringify(body)}\n`);
+  response.setHeader("cache-control", "no-store");
+  if (body === undefined) response.writeHead(status).end();
+  else sendBody(response, status, { "content-type": "application/json" }, `${JSON.stringify(body)}\n`);
 }

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { JsonReader, MessageError } from "@mon/proto/check";
 import { mediaTypeOf, readBody } from "@mon/rpc";
+import { sendBody } from "@mon/rpc/internal";
 
 /** Maximum number of JSON values in a body. Valid requests have only a few. */
 const elementsMax = 65_536;
@@ -41,6 +42,6 @@ export async function readJson(request: IncomingMessage, bytesMax: number): Prom
 }
 
 export function sendJson(response: ServerResponse, status: number, body: unknown): void {
-  response.writeHead(status, { "content-type": "application/json", "cache-control": "no-store" });
-  response.end(`${JSON.stringify(body)}\n`);
+  const headers = { "content-type": "application/json", "cache-control": "no-store" };
+  sendBody(response, status, headers, `${JSON.stringify(body)}\n`);
 }

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname, join, relative, sep } from "node:path";
+import { sendBody } from "@mon/rpc/internal";
 
 const contentTypes: Record<string, string> = {
   ".html": "text/html; charset=utf-8",
@@ -74,7 +75,7 @@ export class Page {
   }
 
   /** @returns whether there is such a file */
-  serve(path: string, request: IncomingMessage, response: ServerResponse): boolean {
+  serve(path: string, _request: IncomingMessage, response: ServerResponse): boolean {
     const asset = this.#assetAt(path);
     if (asset === undefined) return false;
     const policy = response.getHeader("content-security-policy");
@@ -83,12 +84,8 @@ export class Page {
         "content-security-policy",
         `${policy}; script-src 'self' ${asset.scriptHashes.join(" ")}`,
       );
-    response.writeHead(200, {
-      "content-type": asset.contentType,
-      "content-length": asset.body.length,
-      "cache-control": asset.isImmutable ? "public, max-age=31536000, immutable" : "no-cache",
-    });
-    response.end(request.method === "HEAD" ? undefined : asset.body);
+    const caching = asset.isImmutable ? "public, max-age=31536000, immutable" : "no-cache";
+    sendBody(response, 200, { "content-type": asset.contentType, "cache-control": caching }, asset.body);
     return true;
   }
 }

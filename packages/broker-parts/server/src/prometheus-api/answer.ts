@@ -2,10 +2,12 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { nextQueryTurn } from "@mon/base/internal";
 import { ApiError, ended, type RunningQuery } from "@mon/query-node/internal";
 import type { Caller } from "@mon/rpc";
+import { gzipBytesMin, sendBody } from "@mon/rpc/internal";
 import { completeness } from "../services/completeness.ts";
 import type { Answer, Endpoint, EndpointDeps } from "./endpoint.ts";
 import { endpoints } from "./endpoints.ts";
 import { Parameters } from "./parameters.ts";
+import { StreamedBody } from "./streamed-body.ts";
 
 /** A request to one of the endpoints. */
 export interface ApiRequest {
@@ -46,8 +48,11 @@ export async function answer(
       (reason) => `the answer may be incomplete: ${reason}`,
     );
     // The query can still be cancelled, or time out because its client does not read.
-    query.signal.addEventListener("abort", () => response.writableEnded || response.destroy());
+    const cut = (): void => void response.destroy();
+    query.signal.addEventListener("abort", cut);
     await send(response, found, incomplete, query);
+    // The end of the body may still be compressed when the query has ended.
+    query.signal.removeEventListener("abort", cut);
   } catch (error) {
     if (closed.signal.aborted) {
       // No one receives this status. The metrics count it as a cancellation, and not as a failure of the broker.
@@ -69,17 +74,6 @@ export function sendError(response: ServerResponse, { type, status, message }: A
   response.end(JSON.stringify({ status: "error", errorType: type, error: message }));
 }
 
-/** Resolves when a response can be written to again, or is closed. */
-function drained(response: ServerResponse): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      response.off("drain", end).off("close", end);
-      resolve();
-    };
-    response.on("drain", end).on("close", end);
-  });
-}
-
 const headers = { "content-type": "application/json", "cache-control": "no-store" };
 
 async function send(
@@ -95,23 +89,24 @@ async function send(
     infos.length > 0 ? `,"infos":${JSON.stringify(infos)}` : "",
     "}",
   ].join("");
-  response.writeHead(200, headers);
   if (typeof data === "string") {
-    response.end(head + data + tail);
+    sendBody(response, 200, headers, head + data + tail);
     return;
   }
-  response.write(head);
-  let isFirst = true;
+  // The beginning is held back until it shows whether the response is worth compressing.
+  let start = Buffer.from(head);
+  let body: StreamedBody | undefined;
   for await (const piece of data) {
-    // A response of one piece is written in one turn of the event loop, and so with one system call.
-    if (!isFirst) {
-      query.noteSending();
-      if (response.writableNeedDrain) await drained(response);
-      await nextQueryTurn(query.signal);
-    }
+    if (body === undefined) {
+      start = Buffer.concat([start, piece]);
+      if (start.length < gzipBytesMin) continue;
+    } else await nextQueryTurn(query.signal);
     if (response.destroyed) return;
-    response.write(piece);
-    isFirst = false;
+    query.noteSending();
+    const bytes = body === undefined ? start : piece;
+    body ??= new StreamedBody(response.req, response, headers["content-type"]);
+    await body.write(bytes);
   }
-  response.end(tail);
+  if (body === undefined) sendBody(response, 200, headers, Buffer.concat([start, Buffer.from(tail)]));
+  else body.end(tail);
 }

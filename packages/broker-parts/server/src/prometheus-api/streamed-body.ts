@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { constants, createGzip, type Gzip } from "node:zlib";
 import type { ApiError } from "@mon/query-node/internal";
+import { acceptsGzip, gzipOptions } from "@mon/rpc/internal";
 
 /** How long a client may take to read the final error message of a failed response. */
 const abortMsMax = 5_000;
@@ -15,16 +16,17 @@ export class StreamedBody {
   readonly #acceptsGzip: boolean;
   #gzip: Gzip | undefined;
 
-  constructor({ headers }: IncomingMessage, response: ServerResponse, contentType: string) {
+  constructor(request: IncomingMessage, response: ServerResponse, contentType: string) {
     const closed = new AbortController();
     response.once("close", () => {
       closed.abort();
       this.#gzip?.destroy();
     });
+    if (response.destroyed) closed.abort();
     this.closed = closed.signal;
     this.#response = response;
     this.#contentType = contentType;
-    this.#acceptsGzip = /\bgzip\b(?!\s*;\s*q=0(?:\.0*)?\s*(?:,|$))/i.test(headers["accept-encoding"] ?? "");
+    this.#acceptsGzip = acceptsGzip(request);
   }
 
   /** Resolves when more may be written, or when the client has gone. */
@@ -36,8 +38,9 @@ export class StreamedBody {
     if (!target.write(bytes)) await once(target, "drain", { signal: this.closed }).catch(() => {});
   }
 
-  end(): void {
-    if (!this.closed.aborted) (this.#gzip ?? this.#response).end();
+  /** @param last - the end of a body that has begun */
+  end(last?: string): void {
+    if (!this.closed.aborted) (this.#gzip ?? this.#response).end(last);
   }
 
   /** Sends a final message, and closes the connection so that the client sees that the body is incomplete. */
@@ -63,7 +66,7 @@ export class StreamedBody {
       ...(this.#acceptsGzip && { "content-encoding": "gzip" }),
     });
     if (!this.#acceptsGzip) return;
-    this.#gzip = createGzip({ level: constants.Z_BEST_SPEED, chunkSize: 65_536 });
+    this.#gzip = createGzip(gzipOptions);
     this.#gzip.on("error", () => this.#response.destroy()).pipe(this.#response);
   }
 }

@@ -2,6 +2,7 @@ import type { ServerResponse } from "node:http";
 import { formatDuration } from "@mon/base";
 import { type ScrapeAgent, type ScrapeTarget, TargetState } from "@mon/proto";
 import type { Routes } from "@mon/rpc";
+import { sendBody } from "@mon/rpc/internal";
 import type { TargetFilter } from "./target-table.ts";
 
 /** The agents of a cluster, and the reasons why the list is incomplete. */
@@ -70,6 +71,6 @@ function scrapeData(target: ScrapeTarget): Record<string, unknown> {
 }
 
 function send(response: ServerResponse, data: unknown, warnings: readonly string[]): void {
-  response.writeHead(200, { "content-type": "application/json", "cache-control": "no-store" });
-  response.end(JSON.stringify({ status: "success", data, ...(warnings.length > 0 && { warnings }) }));
+  const body = JSON.stringify({ status: "success", data, ...(warnings.length > 0 && { warnings }) });
+  sendBody(response, 200, { "content-type": "application/json", "cache-control": "no-store" }, body);
 }
