@@ -1,16 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { create } from "@bufbuild/protobuf";
 import { formatNumber } from "@mon/promql";
-import {
-  type Alert,
-  type AlertRule,
-  AlertState,
-  type RuleGroup,
-  RuleGroupSchema,
-  RuleKind,
-} from "@mon/proto";
+import { type Alert, type AlertRule, AlertState, RuleGroupSchema, RuleKind } from "@mon/proto";
 import { sendBody } from "@mon/rpc/internal";
 import type { AllAlerts } from "./alert-directory.ts";
+import { InvalidParameter, type RulesPage, selectRules } from "./rules-request.ts";
 
 /** Writes the response of Prometheus's `/api/v1/rules` or `/api/v1/alerts`. */
 export function answerAlerts(
@@ -21,12 +15,17 @@ export function answerAlerts(
 ): void {
   const groups = given.map((group) => create(RuleGroupSchema, group));
   const { searchParams } = new URL(url, "http://localhost");
-  const data =
-    endpoint === "rules"
-      ? { groups: groupsData(groups, searchParams) }
-      : { alerts: groups.flatMap(({ rules }) => rules.flatMap(alertsData)) };
   const warnings = missingBrokerIds.map((id) => `broker ${id} does not answer, and its rules are missing`);
-  send(response, 200, { status: "success", data, ...(warnings.length > 0 && { warnings }) });
+  try {
+    const data =
+      endpoint === "rules"
+        ? rulesData(selectRules(groups, searchParams))
+        : { alerts: groups.flatMap(({ rules }) => rules.flatMap(alertsData)) };
+    send(response, 200, { status: "success", data, ...(warnings.length > 0 && { warnings }) });
+  } catch (error) {
+    if (!(error instanceof InvalidParameter)) throw error;
+    send(response, 400, { status: "error", errorType: "bad_data", error: error.message });
+  }
 }
 
 function send(response: ServerResponse, status: number, body: unknown): void {
@@ -34,38 +33,22 @@ function send(response: ServerResponse, status: number, body: unknown): void {
   sendBody(response, status, headers, JSON.stringify(body));
 }
 
-const kinds = { alert: RuleKind.ALERTING, record: RuleKind.RECORDING } as const;
-
-function groupsData(groups: readonly RuleGroup[], parameters: URLSearchParams): unknown[] {
-  const isWanted = (parameter: string, value: string): boolean => {
-    const wanted = parameters.getAll(parameter);
-    return wanted.length === 0 || wanted.includes(value);
+function rulesData({ groups, excludesAlerts, nextToken }: RulesPage): unknown {
+  return {
+    groups: groups.map(({ group: { name, file, intervalMs, limit, rules: all }, rules }) => ({
+      name,
+      file,
+      limit,
+      rules: rules.map((rule) => ruleData(rule, excludesAlerts)),
+      interval: Number(intervalMs) / 1_000,
+      evaluationTime: all.reduce((sum, rule) => sum + rule.durationMs, 0) / 1_000,
+      lastEvaluation: timeText(Math.max(0, ...all.map(({ evaluatedAtMs }) => Number(evaluatedAtMs)))),
+    })),
+    groupNextToken: nextToken,
   };
-  const type = parameters.get("type");
-  const kind = type === "alert" || type === "record" ? kinds[type] : undefined;
-  return groups.flatMap(({ name, file, intervalMs, limit, rules }) => {
-    if (!isWanted("rule_group[]", name) || !isWanted("file[]", file)) return [];
-    const shown = rules.filter(
-      (rule) => (kind === undefined || rule.kind === kind) && isWanted("rule_name[]", rule.name),
-    );
-    if (shown.length === 0 && rules.length > 0) return [];
-    const lastMs = Math.max(0, ...rules.map(({ evaluatedAtMs }) => Number(evaluatedAtMs)));
-    const durationMs = rules.reduce((sum, rule) => sum + rule.durationMs, 0);
-    return [
-      {
-        name,
-        file,
-        limit,
-        rules: shown.map(ruleData),
-        interval: Number(intervalMs) / 1_000,
-        evaluationTime: durationMs / 1_000,
-        lastEvaluation: timeText(lastMs),
-      },
-    ];
-  });
 }
 
-function ruleData(rule: AlertRule): unknown {
+function ruleData(rule: AlertRule, excludesAlerts: boolean): unknown {
   const { name, query, labels, annotations, health, lastError } = rule;
   const common = {
     name,
@@ -83,7 +66,7 @@ function ruleData(rule: AlertRule): unknown {
     state: isFiring ? "firing" : alerts.length > 0 ? "pending" : "inactive",
     ...common,
     annotations,
-    alerts,
+    alerts: excludesAlerts ? null : alerts,
     type: "alerting",
     duration: Number(rule.forMs) / 1_000,
     keepFiringFor: Number(rule.keepFiringForMs) / 1_000,

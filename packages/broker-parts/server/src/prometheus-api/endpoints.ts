@@ -23,7 +23,7 @@ import { checksumPart, partLabel, wholeSeriesOf } from "@mon/store/internal";
 import { countSeries, tsdbStatus } from "../usage/tsdb-status.ts";
 import { type Answer, type Call, type Endpoint, truncated } from "./endpoint.ts";
 import { metadataText } from "./metadata-answer.ts";
-import type { Parameters } from "./parameters.ts";
+import { type Parameters, timeMsMax } from "./parameters.ts";
 import { parseTree } from "./parse-tree.ts";
 import { answerQuery } from "./query-endpoint.ts";
 
@@ -47,6 +47,8 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
 
   /** mon stores no exemplars. Grafana asks for them with every panel that has them enabled. */
   async queryExemplars({ parameters }) {
+    if (parameters.time("end", timeMsMax) < parameters.time("start", -timeMsMax))
+      throw new ApiError("bad_data", `invalid parameter "end": end timestamp must not be before start time`);
     parse(parameters.text("query"));
     return { data: "[]" };
   },

@@ -2,6 +2,7 @@ import type { QueryRange } from "@mon/promql";
 import { lagWarnings, withReplicas } from "@mon/query-node/internal";
 import { evaluateTask, lookUpRange, storedSeriesOf } from "@mon/query-node/internal-engine";
 import { type Answer, type Call, truncated } from "./endpoint.ts";
+import { statsOf, withStats } from "./query-stats.ts";
 
 /** Answers `query` for a timestamp, and `query_range` for a range. */
 export async function answerQuery(call: Call, at: number | QueryRange): Promise<Answer> {
@@ -10,9 +11,10 @@ export async function answerQuery(call: Call, at: number | QueryRange): Promise<
   const [query, limit, lookBackMs] = [parameters.text("query"), parameters.limit(), parameters.lookBackMs()];
   const lagMsMax = typeof at === "number" ? 0 : (deps.replicaLagMsMax?.() ?? 0);
   const { view, lagMs } = withReplicas(deps.source.view(), lagMsMax);
-  // The cache holds results for the default look-back only.
+  const hasStats = parameters.text("stats") !== "";
+  // The cache holds results for the default look-back only, and would hide the cost that `stats` asks for.
   const known =
-    typeof at !== "number" && results.isEnabled && lookBackMs === undefined
+    typeof at !== "number" && results.isEnabled && lookBackMs === undefined && !hasStats
       ? lookUpRange(results, view.changes ?? (await view.askChanges?.(signal)), query, at, view.lossIds)
       : undefined;
   const cacheBytesMax = known?.isComplete === false ? results.resultBytesMax : 0;
@@ -28,5 +30,6 @@ export async function answerQuery(call: Call, at: number | QueryRange): Promise<
   for (const reason of missing) call.missing.add(reason);
   const { infos, seriesCount } = value;
   const warnings = [...value.warnings, ...lagWarnings(lagMs())];
-  return { data: body, warnings: seriesCount > limit ? [...warnings, truncated] : warnings, infos };
+  const data = hasStats ? withStats(body, statsOf(attempt.query)) : body;
+  return { data, warnings: seriesCount > limit ? [...warnings, truncated] : warnings, infos };
 }
