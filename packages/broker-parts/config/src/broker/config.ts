@@ -213,6 +213,8 @@ export interface BrokerConfig {
     readonly streamsPerConnectionMax: number;
     readonly connectionsPerAddressMax: number;
     readonly connectionsMax: number;
+    /** The schema always sets it. */
+    readonly httpIdleTimeoutMs?: number;
     readonly connectionBytesInFlightMax: number;
     readonly httpBodyBytesMax: number;
   };

@@ -77,6 +77,7 @@ export interface CallerServices {
 export interface CallerLimits extends SocketLimits {
   readonly messageBytesMax: number;
   readonly httpBodyBytesMax: number;
+  readonly httpIdleTimeoutMs?: number;
   readonly connectionBytesInFlightMax: number;
 }
 

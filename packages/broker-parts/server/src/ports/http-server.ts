@@ -49,6 +49,15 @@ export interface HttpServerDeps {
   readonly logger: Logger;
 }
 
+/** The limits of an HTTP port. */
+export interface HttpLimits extends ConnectionLimits {
+  /** How long a connection stays open between requests. Default 120,000. */
+  readonly httpIdleTimeoutMs?: number;
+}
+
+/** A load balancer must close an idle connection first, or it may send a request while the broker closes it. Most wait for 60 s. */
+const idleTimeoutMs = 120_000;
+
 const securityHeaders: Readonly<Record<string, string>> = {
   "content-security-policy":
     "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -81,7 +90,7 @@ export class HttpServer {
   readonly #heads = new IncompleteHeads();
   #isClosing = false;
 
-  constructor(deps: HttpServerDeps, limits: ConnectionLimits, tls: TlsFiles | undefined) {
+  constructor(deps: HttpServerDeps, limits: HttpLimits, tls: TlsFiles | undefined) {
     const unguarded = Object.keys(deps.routes).find((operation) => !audiences.has(operation));
     if (unguarded !== undefined)
       throw new Error(`the route ${unguarded} has no audience: add it to the audiences of @mon/cluster`);
@@ -92,7 +101,7 @@ export class HttpServer {
       headersTimeout: 10_000,
       requestTimeout: 30_000,
       connectionsCheckingInterval: 5_000,
-      keepAliveTimeout: 10_000,
+      keepAliveTimeout: limits.httpIdleTimeoutMs ?? idleTimeoutMs,
       maxHeaderSize: headBytesMax,
       // `#respond` handles requests without a Host itself.
       requireHostHeader: false,
@@ -136,8 +145,9 @@ export class HttpServer {
   }
 
   /** Uses other limits from the next connection on. */
-  setLimits(limits: ConnectionLimits): void {
+  setLimits(limits: HttpLimits): void {
     this.#limiter.setLimits(limits);
+    this.#server.keepAliveTimeout = limits.httpIdleTimeoutMs ?? idleTimeoutMs;
   }
 
   /** @returns the port. @throws the error of `listen`, such as EADDRINUSE */

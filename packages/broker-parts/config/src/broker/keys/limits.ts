@@ -66,6 +66,12 @@ export const limitsKeys: Keys<BrokerConfig["limits"]> = {
     description:
       "Maximum number of connections to each port. Close to it, queries and then writes are refused.",
   }),
+  httpIdleTimeoutMs: key(duration({ min: second, max: 60 * minute }), {
+    default: 2 * minute,
+    restart: false,
+    description:
+      "How long an HTTP/1.1 connection stays open between requests. Keep it above the idle timeout of a load balancer, or that returns sporadic 502s.",
+  }),
   connectionBytesInFlightMax: key(bytes({ min: 64 * KiB, max: GiB }), {
     default: 8 * MiB,
     restart: false,
