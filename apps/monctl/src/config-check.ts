@@ -4,7 +4,7 @@ import { parseRuleFile, type Rule, starterRules } from "@mon/alerts";
 import { NotificationTemplates, undefinedTemplates } from "@mon/alerts/internal/receivers";
 import { readAlertmanagerConfig } from "@mon/alerts/internal/routing";
 import { isLocalAddress } from "@mon/base/address";
-import type { ConfigSection, Finding } from "@mon/config-file/internal";
+import { type ConfigSection, type Finding, hasPrometheusRule } from "@mon/config-file/internal";
 import { pemOf, textOf } from "@mon/config-file/text";
 import {
   type Job,
@@ -66,9 +66,9 @@ export function checkConfigFiles(
 function checkFile(file: string, options: ReadOptions): CheckedFile {
   let kind: CheckedFile["kind"] = "unknown";
   try {
-    const root = parseConfigFile(file);
-    kind = kindOf(root);
-    if (kind === "rules")
+    const root = isRuleManifest(file) ? undefined : parseConfigFile(file);
+    kind = root === undefined ? "rules" : kindOf(root);
+    if (root === undefined || kind === "rules")
       return { file, kind, ...checkRules([file], "groups", replacedServers(bothServers, [])) };
     return {
       file,
@@ -78,6 +78,15 @@ function checkFile(file: string, options: ReadOptions): CheckedFile {
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     return { file, kind, errors: [error.message], findings: [] };
+  }
+}
+
+function isRuleManifest(file: string): boolean {
+  try {
+    return hasPrometheusRule(textOf(readFileSync(file)));
+  } catch {
+    // The next attempt to read the file reports the error.
+    return false;
   }
 }
 

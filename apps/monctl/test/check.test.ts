@@ -16,8 +16,8 @@ route: { receiver: ops }
 receivers: [{ name: ops, webhook_configs: [{ url: 'http://localhost/hunter2' }] }]
 `;
 
-function manifest(kind: string): string {
-  return `---\napiVersion: monitoring.coreos.com/v1\nkind: ${kind}\nspec: {}\n`;
+function manifest(kind: string, spec = "{}"): string {
+  return `---\napiVersion: monitoring.coreos.com/v1\nkind: ${kind}\nspec: ${spec}\n`;
 }
 
 function ruleFile(expr: string): string {
@@ -50,6 +50,16 @@ it("recognises both kinds of file, and only warns about the files that they miss
   expect(code).toBe(0);
 });
 
+it("accepts a PrometheusRule as a rule file, alone and in rule_files", async () => {
+  const rules = manifest(
+    "PrometheusRule",
+    "{ groups: [{ name: g, rules: [{ record: r, expr: vector(1) }] }] }",
+  );
+  const { code, stdout } = await check({ "a.yml": prometheus, "app.rules": rules, "b.yml": rules });
+  expect(stdout).toContain("b.yml: ok");
+  expect(code).toBe(0);
+});
+
 it.each([
   ["a lost feature", { "a.yml": `${prometheus}remote_write: [{ url: x }]` }, /unsupported +remote_write: /],
   ["an unknown field", { "a.yml": "globl: {}" }, /error +globl: unknown field/],
@@ -58,11 +68,10 @@ it.each([
     { "a.yml": prometheus, "app.rules": "groups: [{ name: g, rules: [{ alert: A, expr: '(' }] }]" },
     /error .*app\.rules:1:/,
   ],
-  ["a PrometheusRule", { "a.yml": manifest("PrometheusRule") }, /PrometheusRule .* its spec is a rule file/],
   [
-    "one in rule_files",
-    { "a.yml": prometheus, "app.rules": manifest("PrometheusRule") },
-    /app\.rules:1:1: .* its spec/,
+    "an invalid PrometheusRule",
+    { "a.yml": manifest("PrometheusRule", "{ group: [] }") },
+    /a\.yml:4:9: field group not found/,
   ],
   [
     "several objects",
@@ -70,11 +79,6 @@ it.each([
     /ServiceMonitor .* kubernetes_sd_configs/,
   ],
   ["an empty List", { "a.yml": "apiVersion: v1\nkind: List\nitems: []" }, /Kubernetes List without rules/],
-  [
-    "a List of rules",
-    { "a.yml": "apiVersion: v1\nkind: List\nitems: [{ kind: PrometheusRule }]" },
-    /its spec/,
-  ],
   ["an invalid template", { "a.yml": alertmanager, "a.tmpl": "{{ if }" }, /error .*a\.tmpl/],
   ["an unknown receiver", { "a.yml": "route: { receiver: ops }" }, /error +route/],
 ])("exits with 1 for %s, and still checks the next file", async (_, files, message) => {

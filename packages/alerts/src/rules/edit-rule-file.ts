@@ -1,4 +1,5 @@
 import { formatDuration } from "@mon/base";
+import { hasPrometheusRule } from "@mon/config-file/internal";
 import { parseYaml } from "@mon/config-file/yaml";
 import { Document, isCollection, LineCounter } from "yaml";
 import type { NamedText, Rule, RuleGroup } from "./rule.ts";
@@ -36,7 +37,12 @@ export function editRuleFile(text: string, { group, previous, rule }: RuleEdit):
     groups.length === 0
       ? new Document({ groups: [] })
       : parseYaml(text, { lineCounter: new LineCounter(), merge: true });
-  const groupPath = ["groups", groupIndex < 0 ? groups.length : groupIndex];
+  const isObject = document.get("kind") === "PrometheusRule" && document.errors.length === 0;
+  if (groups.length > 0 && !isObject && hasPrometheusRule(text))
+    throw new RangeError(
+      "the file has several Kubernetes objects: edit it, and apply it with monctl alert apply",
+    );
+  const groupPath = [...(isObject ? ["spec"] : []), "groups", groupIndex < 0 ? groups.length : groupIndex];
   const rulePath = [...groupPath, "rules", index];
   let edited: string;
   try {

@@ -1,8 +1,9 @@
-import { kubernetesObjectProblem } from "@mon/config-file/internal";
+import { hasPrometheusRule, kubernetesObjectProblem } from "@mon/config-file/internal";
 import { isUtf8Name, PromqlError, parse } from "@mon/promql";
 import { AlertTemplate } from "../template/alert-template.ts";
 import { TemplateError } from "../template/template-error.ts";
 import { type NamedText, noDataChoices, type Rule, type RuleGroup } from "./rule.ts";
+import { readManifest } from "./rule-manifest.ts";
 import { type Field, type Fields, type Problem, YamlFile } from "./yaml-file.ts";
 
 /** The result of parsing a rule file. */
@@ -18,29 +19,68 @@ const rulesMax = 100_000;
 
 const fileFields = ["groups"] as const;
 const groupFields = ["name", "interval", "query_offset", "limit", "labels", "rules"] as const;
+/** The Prometheus Operator passes this further field only to Thanos. */
+const operatorGroupFields = [...groupFields, "partial_response_strategy"] as const;
 const ruleFields = ["record", "alert", "expr", "for", "keep_firing_for", "labels", "annotations"] as const;
 
 /**
- * Parses a Prometheus rule file. Anything that `promtool check rules` rejects is reported as a problem.
+ * Parses a Prometheus rule file, or a Kubernetes manifest with PrometheusRule objects. Anything that `promtool check rules` rejects is reported as a problem.
  *
  * @see https://prometheus.io/docs/prometheus/latest/configuration/recording_rules/
  */
 export function parseRuleFile(text: string): RuleFile {
+  if (hasPrometheusRule(text)) return parseManifest(text);
   const message = kubernetesObjectProblem(text);
   if (message !== undefined) return { groups: [], problems: [{ line: 1, column: 1, message }] };
   const file = new YamlFile(text);
+  const groups = groupsOf(file, file.root, groupFields, { rules: 0 });
+  return { groups: file.problems.length === 0 ? groups : [], problems: file.problems };
+}
+
+/** The operator gives each object a file of its own, so a group's name may recur. It then gets the name of its object as a suffix. */
+function parseManifest(text: string): RuleFile {
+  const groups = new Map<string, RuleGroup>();
+  const problems: Problem[] = [];
+  const count = { rules: 0 };
+  const documents = readManifest(text);
+  for (const { file, linesBefore, objects } of documents) {
+    for (const { name: object, spec } of objects) {
+      for (const group of groupsOf(file, spec, operatorGroupFields, count)) {
+        const name = groups.has(group.name) ? `${group.name} (${object})` : group.name;
+        if (groups.has(name))
+          file.report(spec, `the PrometheusRule "${object}" is repeated in the same file`);
+        groups.set(name, { ...group, name });
+      }
+    }
+    problems.push(...file.problems.map((problem) => ({ ...problem, line: linesBefore + problem.line })));
+  }
+  if (problems.length === 0 && documents.every(({ objects }) => objects.length === 0))
+    problems.push({
+      line: 1,
+      column: 1,
+      message: "the file is a Kubernetes manifest without a PrometheusRule object",
+    });
+  return { groups: problems.length === 0 ? [...groups.values()] : [], problems };
+}
+
+/** @param count - the rules of the whole file so far */
+function groupsOf(
+  file: YamlFile,
+  root: Field,
+  fieldNames: readonly (typeof operatorGroupFields)[number][],
+  count: { rules: number },
+): RuleGroup[] {
   const names = new Set<string>();
   const groups: RuleGroup[] = [];
-  let rules = 0;
-  for (const item of file.list(file.fields(file.root, fileFields, "a rule file").groups)) {
-    const fields = file.fields(item, groupFields, "a group");
+  for (const item of file.list(file.fields(root, fileFields, "a rule file").groups)) {
+    const fields = file.fields(item, fieldNames, "a group");
     const name = file.text(fields.name);
     if (name === "") file.report(fields.name ?? item, "groupname must not be empty");
     if (names.has(name)) file.report(fields.name, `groupname: "${name}" is repeated in the same file`);
     names.add(name);
     const items = file.list(fields.rules);
-    rules += items.length;
-    if (rules > rulesMax) {
+    count.rules += items.length;
+    if (count.rules > rulesMax) {
       file.report(item, `expected at most ${rulesMax} rules in a file`);
       break;
     }
@@ -53,7 +93,7 @@ export function parseRuleFile(text: string): RuleFile {
       rules: items.flatMap((rule) => ruleOf(file, rule, groupLabels) ?? []),
     });
   }
-  return { groups: file.problems.length === 0 ? groups : [], problems: file.problems };
+  return groups;
 }
 
 function ruleOf(file: YamlFile, item: Field, groupLabels: readonly NamedText[]): Rule | undefined {

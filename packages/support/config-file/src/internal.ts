@@ -6,4 +6,4 @@
 export { ConfigSection } from "./config-section.ts";
 export type { FileReference, Finding, FindingKind } from "./findings.ts";
 export { readHttpClientConfig, readSecret, readTlsConfig, readUrl } from "./http-section.ts";
-export { kubernetesObjectProblem } from "./kubernetes-object.ts";
+export { hasPrometheusRule, kubernetesObjectProblem } from "./kubernetes-object.ts";

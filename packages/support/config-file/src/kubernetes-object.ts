@@ -4,7 +4,7 @@ const dataAdvice = "save each entry of its data as a file";
 
 /** What to do with each kind of object that may be mistaken for a file of Prometheus or Alertmanager. */
 const adviceByKind: ReadonlyMap<string, string> = new Map([
-  ["PrometheusRule", "its spec is a rule file, so save that part alone, for example with yq .spec"],
+  ["PrometheusRule", "it is a rule file, so list it in rule_files or alerts.ruleFiles"],
   ["ServiceMonitor", jobAdvice],
   ["PodMonitor", jobAdvice],
   ["Probe", jobAdvice],
@@ -21,7 +21,7 @@ const adviceByKind: ReadonlyMap<string, string> = new Map([
  * have several documents, a `List`, or the markup of a Helm template.
  */
 export function kubernetesObjectProblem(text: string): string | undefined {
-  if (!/^apiVersion:/m.test(text) && !/^\s*\{\s*"apiVersion":/.test(text)) return undefined;
+  if (!isManifest(text)) return undefined;
   for (const [, kind] of text.matchAll(/\bkind"?: *["']?(\w+)/g)) {
     const advice = adviceByKind.get(kind!);
     if (advice === undefined) continue;
@@ -31,4 +31,13 @@ export function kubernetesObjectProblem(text: string): string | undefined {
   // Other kinds are not refused, because a kubeconfig has one too.
   if (!/\bkind"?: *["']?List\b/.test(text)) return undefined;
   return "the file is a Kubernetes List without rules or configuration of Prometheus or Alertmanager";
+}
+
+/** Whether a file is a manifest that names the kind PrometheusRule, in any of its documents or in a `List`. */
+export function hasPrometheusRule(text: string): boolean {
+  return isManifest(text) && /\bkind"?: *["']?PrometheusRule(?:List)?\b/.test(text);
+}
+
+function isManifest(text: string): boolean {
+  return /^apiVersion:/m.test(text) || /^\s*\{\s*"(?:apiVersion|kind)":/.test(text);
 }
