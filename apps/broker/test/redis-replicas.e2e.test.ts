@@ -4,6 +4,7 @@ import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { BrokerCluster } from "./support/broker-cluster.ts";
 import { reportOf } from "./support/reports.ts";
 
 const waiting = { timeout: 60_000, interval: 100 };
@@ -58,4 +59,44 @@ describe.each([
     );
     await Promise.all(replicas.map((replica) => replica.call("CLIENT", "UNPAUSE")));
   });
+});
+
+it("reads replicas on every broker among which a query is divided", { timeout: 300_000 }, async () => {
+  await using deployment = await startDeployment("sentinel", { downAfterMs: 600_000 });
+  const settings = [...redisSettings(deployment), "store.redis.replicaLagMsMax=9s"];
+  const ids = ["a", "b"];
+  await using cluster = await BrokerCluster.start(
+    ids,
+    settings.flatMap((one) => ["--set", one]),
+  );
+  await cluster.settled(ids);
+  const { monitor, httpUrl } = cluster.broker("a");
+  const replicas = deployment.servers.slice(1).map(({ port }) => new Redis({ host: "127.0.0.1", port }));
+  using _ = { [Symbol.dispose]: () => void replicas.map((replica) => replica.disconnect()) };
+  const end = Math.floor(Date.now() / 1_000);
+  const push = async (ago: number): Promise<void> => {
+    const reports = Array.from({ length: 30 }, (_, i) =>
+      reportOf(`web-${i}`, (end - ago) * 1_000, [{ name: "v", value: 1 }]),
+    );
+    expect((await monitor.push({ reports })).outcome).toMatchObject({ reportsStored: 30 });
+  };
+  const text = async (path: string): Promise<string> => await (await fetch(httpUrl + path)).text();
+  const divided = async () =>
+    metricValue(await text("/metrics"), "mon_query_divisions_total", { outcome: "divided" }) ?? 0;
+  const expectFirstSamples = async (): Promise<void> => {
+    const before = await divided();
+    const path = `/api/v1/query_range?start=${end}&end=${end}&step=30&query=sum(count_over_time(v[1h]))`;
+    expect(JSON.parse(await text(path))).toMatchObject({
+      data: { result: [{ values: [[end, "30"]] }] },
+      warnings: lagging,
+    });
+    expect(await divided()).toBeGreaterThan(before);
+  };
+
+  await vi.waitFor(() => push(20), waiting);
+  await vi.waitFor(expectFirstSamples, waiting);
+  await Promise.all(replicas.map((replica) => replica.call("CLIENT", "PAUSE", 600_000, "WRITE")));
+  await push(10);
+  await expectFirstSamples();
+  await Promise.all(replicas.map((replica) => replica.call("CLIENT", "UNPAUSE")));
 });

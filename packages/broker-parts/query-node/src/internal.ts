@@ -8,5 +8,5 @@ export { QueryRunner, runnerOf } from "./queries/query-runner.ts";
 export { evaluateRule } from "./queries/rule-query.ts";
 export { type Attempt, type QueryCall, RunningQuery } from "./queries/running-query.ts";
 export { withReachableShards } from "./series/reachable-shards.ts";
-export { lagWarnings, withReplicas } from "./series/replica-reads.ts";
+export { ReplicaReads } from "./series/replica-reads.ts";
 export { openHostSeries } from "./series/stored-series.ts";

@@ -16,6 +16,7 @@ export function divideAmong(
   sharesOf: NonNullable<StoredSeries["shares"]>,
   { query, onLong }: Attempt,
   { signal, meter, samplesMax }: TaskControl,
+  replicas?: StoredSeries["replicas"],
 ): Divide {
   const { isRule = false, timeoutMs } = query.call;
   return async (part, reads) => {
@@ -29,9 +30,17 @@ export function divideAmong(
       if (shares === undefined) return void brokers.record("undivided");
       // Even without series, an expression may have a warning or an error about its parameters.
       if (shares.length === 0) return await queryPart(noSeries, part, { signal, samplesMax, memory: meter });
-      const call = { part, isRule, timeoutMs, onLong, signal: abort.signal };
+      const call = {
+        part,
+        isRule,
+        timeoutMs,
+        onLong,
+        signal: abort.signal,
+        replicaLagMsMax: replicas?.lagMsMax,
+      };
       const results = await Promise.all(shares.map((share) => brokers.evaluate({ ...call, share }, held)));
       for (const { samplesRead } of results) meter.countSamples(samplesRead);
+      for (const { lagMs } of results) replicas?.note(lagMs);
       brokers.record("divided");
       return joinPartResults(results);
     } catch (error) {

@@ -4,6 +4,7 @@ import { evaluateTask } from "../queries/evaluate-task.ts";
 import type { QueryRunner } from "../queries/query-runner.ts";
 import type { RunningQuery } from "../queries/running-query.ts";
 import { storedSeriesOf } from "../series/host-series-source.ts";
+import { ReplicaReads } from "../series/replica-reads.ts";
 import type { EvaluatedPart, PartCall } from "./part-call.ts";
 
 /**
@@ -15,14 +16,15 @@ import type { EvaluatedPart, PartCall } from "./part-call.ts";
 export async function evaluateShare(
   { runner, source }: { readonly runner: QueryRunner; readonly source: QuerySource },
   query: RunningQuery,
-  { part, share, onLong }: PartCall,
+  { part, share, onLong, replicaLagMsMax }: PartCall,
 ): Promise<EvaluatedPart> {
   const opened = source.openShare?.(share);
   if (opened === undefined)
     throw new ApiError("unavailable", "this broker does not evaluate parts of queries");
   opened.assertCurrent?.();
   const input = { part, instances: share.instances, keptFromMs: share.copy?.keptFromMs };
-  const stored = storedSeriesOf(opened.view, share.hostIds);
+  const replicas = new ReplicaReads(replicaLagMsMax);
+  const stored = storedSeriesOf(opened.view, share.hostIds, replicas);
   const {
     value,
     series = [],
@@ -32,5 +34,5 @@ export async function evaluateShare(
   );
   opened.assertCurrent?.();
   if (missing.length > 0) throw new ApiError("unavailable", missing[0]!);
-  return { ...value, series, samplesRead: query.meter!.samplesRead };
+  return { ...value, series, samplesRead: query.meter!.samplesRead, lagMs: replicas.lagMs };
 }

@@ -8,6 +8,8 @@ export interface PartCall {
   readonly share: HostShare;
   readonly isRule: boolean;
   readonly timeoutMs: number;
+  /** How far a replica may lag to be read. By default, and with 0, only primaries are read. */
+  readonly replicaLagMsMax?: number | undefined;
   readonly signal: AbortSignal;
   /** Called when the part has turned out to be long. */
   readonly onLong: () => void;
@@ -15,6 +17,8 @@ export interface PartCall {
 
 export interface EvaluatedPart extends PartResult {
   readonly samplesRead: number;
+  /** An upper bound on the lag of the replicas that were read. */
+  readonly lagMs?: number;
 }
 
 /**

@@ -23,7 +23,7 @@ const messageBytes = 1024 * 1024;
 /** @param nodeId - the id of this broker */
 export function requestOf(
   nodeId: string,
-  { part, share, isRule, timeoutMs }: PartCall,
+  { part, share, isRule, timeoutMs, replicaLagMsMax = 0 }: PartCall,
 ): MessageInitShape<typeof EvaluatePartRequestSchema> {
   const { query, at, lookBackMs, subqueryStepMs, expression, grid, totalsOnly } = part;
   const { hostIds, instances, copy } = share;
@@ -54,6 +54,7 @@ export function requestOf(
     }),
     isRule,
     timeoutMs,
+    replicaLagMsMax,
   };
 }
 
@@ -86,6 +87,7 @@ export function callOf(nodeId: string, request: EvaluatePartRequest): Omit<PartC
     },
     isRule: request.isRule,
     timeoutMs: request.timeoutMs,
+    replicaLagMsMax: request.replicaLagMsMax,
   };
 }
 
@@ -95,6 +97,7 @@ export function* responsesOf({
   infos,
   samplesUsed,
   samplesRead,
+  lagMs = 0,
 }: EvaluatedPart): Generator<PartResponse> {
   const batch: SeriesSamples[] = [];
   let bytes = 0;
@@ -106,7 +109,7 @@ export function* responsesOf({
     bytes = 0;
   }
   const counts = { samplesUsed: BigInt(samplesUsed), samplesRead: BigInt(samplesRead) };
-  yield responseOf(batch, { warnings: [...warnings], infos: [...infos], ...counts });
+  yield responseOf(batch, { warnings: [...warnings], infos: [...infos], ...counts, lagMs });
 }
 
 function responseOf(series: readonly SeriesSamples[], summary?: PartResponse["summary"]): PartResponse {

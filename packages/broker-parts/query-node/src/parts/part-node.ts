@@ -98,8 +98,15 @@ export class PartNode implements PartBrokers {
       clearTimeout(silence);
     }
     if (summary === undefined) throw new ConnectError("the part has no summary", Code.DataLoss);
-    const { warnings, infos, samplesUsed, samplesRead } = summary;
-    return { series, warnings, infos, samplesUsed: Number(samplesUsed), samplesRead: Number(samplesRead) };
+    const { warnings, infos, samplesUsed, samplesRead, lagMs } = summary;
+    return {
+      series,
+      warnings,
+      infos,
+      samplesUsed: Number(samplesUsed),
+      samplesRead: Number(samplesRead),
+      lagMs,
+    };
   }
 
   async *#serve(request: EvaluatePartRequest, signal: AbortSignal): AsyncGenerator<PartResponse> {

@@ -31,7 +31,7 @@ export async function evaluateTask<Name extends TaskName>(
     const divideFor =
       (control: TaskControl): Divide =>
       async (part, reads) => {
-        const result = await divideAmong(brokers, shares, attempt, control)(part, reads);
+        const result = await divideAmong(brokers, shares, attempt, control, stored.replicas)(part, reads);
         isDivided ||= result !== undefined;
         return result;
       };

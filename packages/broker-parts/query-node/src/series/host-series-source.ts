@@ -33,6 +33,7 @@ import {
   wholeSeriesKey,
   wholeSeriesOf,
 } from "@mon/store/internal";
+import type { ReplicaReads } from "./replica-reads.ts";
 import {
   type Position,
   SeriesMerger,
@@ -90,6 +91,8 @@ export interface StoredSeries {
   readonly snapshot?: (request: SelectRequest) => Promise<StoreSnapshot | undefined>;
   /** The hosts to which `source` is limited, and to which the reader of a snapshot must limit itself. */
   readonly hostIds?: readonly string[] | undefined;
+  /** Whether replicas may be read, here and by the brokers that get shares. By default they may not. */
+  readonly replicas?: ReplicaReads | undefined;
   /** Assigns the hosts of some reads to the brokers that can evaluate them. It gives undefined if they must be read from `source`. */
   readonly shares?:
     | ((reads: readonly SelectRequest[], signal: AbortSignal) => Promise<readonly HostShare[] | undefined>)
@@ -100,11 +103,13 @@ export interface StoredSeries {
 export function storedSeriesOf(
   view: OpenedShare["view"],
   hostIds?: readonly string[],
+  replicas?: ReplicaReads,
 ): StoredSeries & { readonly source: HostSeriesSource } {
   const missing = new Set<string>();
   const isDivisible = hostIds === undefined && "shares" in view;
   return {
-    source: new HostSeriesSource(view, nextQueryTurn, missing, hostIds, Date.now),
+    source: new HostSeriesSource(replicas?.viewOf(view) ?? view, nextQueryTurn, missing, hostIds, Date.now),
+    replicas,
     missing: () => [...missing, ...view.missing],
     hostIds,
     shares: isDivisible

@@ -1,42 +1,52 @@
-import type { QueryView } from "@mon/query";
+import type { OpenedShare } from "@mon/query";
 
-/** The view of one query that may read replicas. */
-export interface ReplicaReads {
-  readonly view: QueryView;
-  /** Returns an upper bound on the lag of the samples that were read so far; 0 if all came from primaries. */
-  readonly lagMs: () => number;
-}
+/** Lets the reads of one query use replicas, and records how far their samples lag. */
+export class ReplicaReads {
+  /** How far a replica may lag. With 0, only primaries are read. */
+  readonly lagMsMax: number;
+  #lagMs = 0;
 
-/** Lets the reads of samples use replicas that lag by no more than `lagMsMax`. With 0, the view stays as it is. */
-export function withReplicas(view: QueryView, lagMsMax: number): ReplicaReads {
-  if (lagMsMax === 0) return { view, lagMs: () => 0 };
-  let lagMs = 0;
-  async function* noting<Result extends { readonly ageMs?: number | undefined }>(
-    results: AsyncIterable<Result>,
-  ): AsyncGenerator<Result> {
-    for await (const result of results) {
-      lagMs = Math.max(lagMs, result.ageMs ?? 0);
-      yield result;
-    }
+  constructor(lagMsMax = 0) {
+    this.lagMsMax = lagMsMax;
   }
-  // Other brokers would read primaries for their shares of a divided query.
-  const { shares: _, select, ...rest } = view;
-  return {
-    view: {
-      ...rest,
+
+  /** An upper bound on the lag of the samples that were read so far; 0 if all came from primaries. */
+  get lagMs(): number {
+    return this.#lagMs;
+  }
+
+  /** The warning of a response whose samples lag, or none. */
+  get warnings(): string[] {
+    const seconds = Math.ceil(this.#lagMs / 1_000);
+    return seconds === 0 ? [] : [`the result was read from replicas, and may lag by up to ${seconds} s`];
+  }
+
+  /** Records the lag of a read. */
+  note(lagMs = 0): void {
+    this.#lagMs = Math.max(this.#lagMs, lagMs);
+  }
+
+  /** Returns a view whose reads of samples may use replicas. */
+  viewOf(view: OpenedShare["view"]): OpenedShare["view"] {
+    const { lagMsMax: ageMsMax } = this;
+    if (ageMsMax === 0 || !("read" in view)) return view;
+    const select = view.select?.bind(view);
+    return {
+      ...view,
       get missing() {
         return view.missing;
       },
-      read: (request) => noting(view.read({ ...request, ageMsMax: lagMsMax })),
-      ...(select && { select: (selector) => noting(select.call(view, { ...selector, ageMsMax: lagMsMax })) }),
-    },
-    lagMs: () => lagMs,
-  };
-}
+      read: (request) => this.#noting(view.read({ ...request, ageMsMax })),
+      ...(select && { select: (selector) => this.#noting(select({ ...selector, ageMsMax })) }),
+    };
+  }
 
-/** Returns the warning of a response whose samples lag, or none. */
-export function lagWarnings(lagMs: number): string[] {
-  return lagMs === 0
-    ? []
-    : [`the result was read from replicas, and may lag by up to ${Math.ceil(lagMs / 1_000)} s`];
+  async *#noting<Result extends { readonly ageMs?: number | undefined }>(
+    results: AsyncIterable<Result>,
+  ): AsyncGenerator<Result> {
+    for await (const result of results) {
+      this.note(result.ageMs);
+      yield result;
+    }
+  }
 }

@@ -3,7 +3,7 @@ import { nextQueryTurn } from "@mon/base/internal";
 import { parse, type SeriesValues, typeOf } from "@mon/promql";
 import { maskIntervals } from "@mon/promql/internal-intervals";
 import type { EvaluatedSeriesSchema, EvaluateRequest, EvaluateResponseSchema } from "@mon/proto";
-import { ApiError, lagWarnings, runnerOf, withReplicas } from "@mon/query-node/internal";
+import { ApiError, ReplicaReads, runnerOf } from "@mon/query-node/internal";
 import {
   type ChartSummary,
   evaluateTask,
@@ -36,13 +36,12 @@ export async function* evaluate(
   try {
     const task = taskOf(request, deps.clock.now());
     using query = runner.begin({ api: "Evaluate", text: request.query, caller, signal, timeoutMs });
-    const lagMsMax = request.stepMs === 0n ? 0 : (deps.replicaLagMsMax?.() ?? 0);
-    const running = query.run(async (attempt) => {
-      const { view, lagMs } = withReplicas(deps.source.view(), lagMsMax);
-      return { ...(await evaluateTask(runner, attempt, task, storedSeriesOf(view))), ageMs: lagMs() };
-    });
+    const replicas = new ReplicaReads(request.stepMs === 0n ? 0 : deps.replicaLagMsMax?.());
+    const running = query.run((attempt) =>
+      evaluateTask(runner, attempt, task, storedSeriesOf(deps.source.view(), undefined, replicas)),
+    );
     while (!(await settlesWithin(running, progressMs))) yield {};
-    const { value, series: result = [], missing, ageMs } = await running;
+    const { value, series: result = [], missing } = await running;
     const { sampling, statistics }: ChartSummary = value;
     const series = await withPercentiles(result, query.signal);
     for (const message of messagesOf(series, statistics)) {
@@ -55,10 +54,10 @@ export async function* evaluate(
       summary: {
         series: series.length,
         samplesRead: BigInt(query.meter!.samplesRead),
-        ageMs,
+        ageMs: replicas.lagMs,
         ...completeness(deps, missing),
       },
-      warnings: [...value.warnings, ...lagWarnings(ageMs)],
+      warnings: [...value.warnings, ...replicas.warnings],
       infos: [...value.infos],
       ...(sampling && { sampling }),
     };

@@ -1,5 +1,5 @@
 import type { QueryRange } from "@mon/promql";
-import { lagWarnings, withReplicas } from "@mon/query-node/internal";
+import { ReplicaReads } from "@mon/query-node/internal";
 import { evaluateTask, lookUpRange, storedSeriesOf } from "@mon/query-node/internal-engine";
 import { type Answer, type Call, truncated } from "./endpoint.ts";
 import { statsOf, withStats } from "./query-stats.ts";
@@ -9,8 +9,8 @@ export async function answerQuery(call: Call, at: number | QueryRange): Promise<
   const { deps, parameters, attempt, signal } = call;
   const { results, runner } = deps;
   const [query, limit, lookBackMs] = [parameters.text("query"), parameters.limit(), parameters.lookBackMs()];
-  const lagMsMax = typeof at === "number" ? 0 : (deps.replicaLagMsMax?.() ?? 0);
-  const { view, lagMs } = withReplicas(deps.source.view(), lagMsMax);
+  const replicas = new ReplicaReads(typeof at === "number" ? 0 : deps.replicaLagMsMax?.());
+  const view = deps.source.view();
   const hasStats = parameters.text("stats") !== "";
   // The cache holds results for the default look-back only, and would hide the cost that `stats` asks for.
   const known =
@@ -25,11 +25,11 @@ export async function answerQuery(call: Call, at: number | QueryRange): Promise<
     series,
     body = [],
     missing,
-  } = await evaluateTask(runner, attempt, task, storedSeriesOf(view));
-  known?.finish(missing.length === 0 && lagMs() === 0 ? series : undefined);
+  } = await evaluateTask(runner, attempt, task, storedSeriesOf(view, undefined, replicas));
+  known?.finish(missing.length === 0 && replicas.lagMs === 0 ? series : undefined);
   for (const reason of missing) call.missing.add(reason);
   const { infos, seriesCount } = value;
-  const warnings = [...value.warnings, ...lagWarnings(lagMs())];
+  const warnings = [...value.warnings, ...replicas.warnings];
   const data = hasStats ? withStats(body, statsOf(attempt.query)) : body;
   return { data, warnings: seriesCount > limit ? [...warnings, truncated] : warnings, infos };
 }
