@@ -84,9 +84,7 @@ export class PlainCleaner {
     await this.#trimSeries(hostId, seriesBeforeMs);
     const [lastSeen] = await servers.read(hostId, [["HGET", keys.host(hostId), "last_seen"]]);
     if (typeof lastSeen === "string" && Number(lastSeen) < seriesBeforeMs)
-      this.#counts.hostsRemoved += await this.#change(hostId, [
-        ["EVAL", deleteHostScript, 1, keys.host(hostId), lastSeen],
-      ]);
+      await this.#count("hostsRemoved", hostId, [["EVAL", deleteHostScript, 1, keys.host(hostId), lastSeen]]);
     if (await this.#hasKeys(hostId)) return;
     await this.#change(keys.hostList, [["ZREM", keys.hostList, hostId]]);
     // The host may have reported between the check and the removal.
@@ -109,12 +107,14 @@ export class PlainCleaner {
           (timestampMs, i) => !(timestampMs < beforeMs) && exists[i] === 1,
         );
         const removed = firstKept < 0 ? names : names.slice(0, firstKept);
-        this.#counts.blocksRemoved += await this.#change(
+        await this.#count(
+          "blocksRemoved",
           hostId,
           removed.map((key) => ["ZREM", keys.index(hostId), key]),
         );
         const tooOld = removed.filter((_, i) => exists[i] === 1);
-        this.#counts.keysRemoved += await this.#change(
+        await this.#count(
+          "keysRemoved",
           hostId,
           tooOld.map((key) => ["UNLINK", key]),
         );
@@ -130,7 +130,8 @@ export class PlainCleaner {
       const ended = pairsOf(page).filter(
         ([field, entry]) => (lastValueFrom(field, entry)?.timestampMs ?? Number.NEGATIVE_INFINITY) < beforeMs,
       );
-      this.#counts.seriesRemoved += await this.#change(
+      await this.#count(
+        "seriesRemoved",
         hostId,
         ended.map((pair) => ["EVAL", deleteFieldScript, 1, key, ...pair]),
       );
@@ -167,22 +168,19 @@ export class PlainCleaner {
     if (ttlMs === noSuchKey) return;
     if (expireAtMs < nowMs) {
       // A key with an index entry has been counted with that entry.
-      if (score === null) this.#counts.keysRemoved += await this.#change(hostId, [["UNLINK", key]]);
+      if (score === null) await this.#count("keysRemoved", hostId, [["UNLINK", key]]);
       return;
     }
     await this.#correctExpiry(hostId, key, Number(ttlMs), expireAtMs, expireAtMs);
     if (score === null)
-      this.#counts.blocksFound += await this.#change(hostId, [
-        ["ZADD", keys.index(hostId), timestampMs, key],
-      ]);
+      await this.#count("blocksFound", hostId, [["ZADD", keys.index(hostId), timestampMs, key]]);
   }
 
   /** Corrects the expiry of a host's other keys, and makes sure that the list of hosts names it. */
   async #checkHost(hostId: string, nowMs: number): Promise<void> {
     const { servers, keys, options } = this.#context;
     const [score] = await servers.read(keys.hostList, [["ZSCORE", keys.hostList, hostId]]);
-    if (score === null)
-      this.#counts.hostsFound += await this.#change(keys.hostList, [["ZADD", keys.hostList, 0, hostId]]);
+    if (score === null) await this.#count("hostsFound", keys.hostList, [["ZADD", keys.hostList, 0, hostId]]);
     const [lastSeen] = await servers.read(hostId, [["HGET", keys.host(hostId), "last_seen"]]);
     if (lastSeen === null) return;
     const retentions = [
@@ -211,7 +209,7 @@ export class PlainCleaner {
     const isRight =
       expireAtMs >= earliestMs - expiryToleranceMs && expireAtMs <= latestMs + expiryToleranceMs;
     if (ttlMs === noSuchKey || (ttlMs !== noExpiry && isRight)) return;
-    this.#counts.expiriesSet += await this.#change(hostId, [["PEXPIREAT", key, latestMs]]);
+    await this.#count("expiriesSet", hostId, [["PEXPIREAT", key, latestMs]]);
   }
 
   async #hasKeys(hostId: string): Promise<boolean> {
@@ -242,6 +240,12 @@ export class PlainCleaner {
     const result = await this.#dutyCycle.step(work, this.#options.signal);
     this.#options.onProgress?.({ ...this.#counts });
     return result;
+  }
+
+  /** Runs commands, and adds their changes to a count. Keys are checked concurrently, so the count is read only after the wait. */
+  async #count(name: keyof Counts, tag: string, commands: readonly Command[]): Promise<void> {
+    const changed = await this.#change(tag, commands);
+    this.#counts[name] += changed;
   }
 
   /** Runs commands that each return 1 if they change something, and counts those. A dry run counts all and runs none. */
