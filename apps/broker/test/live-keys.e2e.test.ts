@@ -191,6 +191,15 @@ describe("takes effect without a restart:", () => {
     expect([before, await isTaken()]).toEqual([true, false]);
   });
 
+  it("limits.httpIdleTimeoutMs", async () => {
+    await set("limits.httpIdleTimeoutMs", "1s");
+    const socket = connect(broker.httpPort, "127.0.0.1");
+    const closed = once(socket, "close");
+    socket.write("GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    expect(String(await once(socket, "data"))).toMatch(/keep-alive: timeout=1\b/i);
+    await closed;
+  });
+
   it("limits.streamsPerConnectionMax", async () => {
     await set("limits.streamsPerConnectionMax", 5);
     const session = connectHttp2(broker.grpcUrl);

@@ -21,7 +21,7 @@ describe.each([
       ...redisSettings(deployment),
       `store.redis.layout=${layout}`,
       `store.redis.hashTags=${hashTags}`,
-      "store.redis.replicaLagMsMax=5s",
+      "store.redis.replicaLagMs=5s",
     ];
     await using broker = await BrokerProcess.start({ args: settings.flatMap((one) => ["--set", one]) });
     const clients = deployment.servers.map(({ port }) => new Redis({ host: "127.0.0.1", port }));
@@ -63,7 +63,7 @@ describe.each([
 
 it("reads replicas on every broker among which a query is divided", { timeout: 300_000 }, async () => {
   await using deployment = await startDeployment("sentinel", { downAfterMs: 600_000 });
-  const settings = [...redisSettings(deployment), "store.redis.replicaLagMsMax=9s"];
+  const settings = [...redisSettings(deployment), "store.redis.replicaLagMs=9s"];
   const ids = ["a", "b"];
   await using cluster = await BrokerCluster.start(
     ids,

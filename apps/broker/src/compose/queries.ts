@@ -85,7 +85,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     longestRetentionMs: () => storage.storeNode.retention.longestMs,
     descriptions,
     replicaLagMsMax: () =>
-      storage.storeNode.redis === undefined ? 0 : (context.inForce.config.store.redis.replicaLagMsMax ?? 0),
+      storage.storeNode.redis === undefined ? 0 : (context.inForce.config.store.redis.replicaLagMs ?? 0),
     samplesMax: unmeteredSamplesMax(config.query),
     timeoutMs: config.query.timeoutMs,
   };

@@ -72,6 +72,8 @@ describe("the broker's configuration", () => {
           },
           prefix: "monitor",
           layout: "packed",
+          hashTags: true,
+          replicaLagMs: 0,
           bucketMs: 3_600_000,
           connectionsPerNode: 1,
           commandTimeoutMs: 5_000,
@@ -109,10 +111,17 @@ describe("the broker's configuration", () => {
         streamsPerConnectionMax: 64,
         connectionsPerAddressMax: 1_024,
         connectionsMax: 4_096,
+        httpIdleTimeoutMs: 120_000,
         connectionBytesInFlightMax: 8 * 2 ** 20,
         httpBodyBytesMax: 4 * 2 ** 20,
       },
-      otlp: { promoteResourceAttributes: [], histogramRanges: [], nativeHistograms: false },
+      otlp: {
+        promoteResourceAttributes: [],
+        histogramRanges: [],
+        nativeHistograms: false,
+        nativeDeltas: false,
+        streamLabels: [],
+      },
       ha: { replicaLabel: undefined, groupLabels: ["cluster", "prometheus"], failoverTimeoutMs: 30_000 },
       query: {
         samplesMax: 1_000_000_000_000,
@@ -243,7 +252,7 @@ describe("the broker's configuration", () => {
 
   test("can be changed live, but for what is read once: addresses, files, the store's kind and its buffers", () => {
     const once =
-      /^(nodeId|dataDir|insecure|tls|access\.adminToken|listen\.(?!hostNames)|cluster\.(?!replaceAfter|voters|copyBytes)|store\.(kind|level|backup\.(directory|s3)|redis\.(?!\w+RetentionMs|clean))|intake\.dedup|hosts\.(file|scriptFolders|multicast)|scaling\.(provider|process|webhook|kubernetes))/;
+      /^(nodeId|dataDir|insecure|tls|access\.adminToken|listen\.(?!hostNames)|cluster\.(?!replaceAfter|voters|copyBytes)|store\.(kind|level|backup\.(directory|s3)|redis\.(?!\w+RetentionMs|clean|replicaLag))|intake\.dedup|hosts\.(file|scriptFolders|multicast)|scaling\.(provider|process|webhook|kubernetes))/;
     const keys = describeSchema(brokerSchema);
     expect(keys.filter(({ restart }) => restart)).toEqual(keys.filter(({ path }) => once.test(path)));
   });

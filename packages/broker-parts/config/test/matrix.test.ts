@@ -203,6 +203,7 @@ describe("bad input", () => {
       expected.startsWith("an http or https URL") ||
       expected.startsWith("the name of a ") ||
       expected.startsWith("an IPv4 address ") ||
+      expected.startsWith("scope, unit, ") ||
       expected === "an absolute path" ||
       expected === "a label name other than __name__" ||
       expected === "one document of YAML";

@@ -164,7 +164,7 @@ export interface BrokerConfig {
       readonly commandTimeoutMs: number;
       readonly copies: number;
       /** The schema always sets it; absent means 0. */
-      readonly replicaLagMsMax?: number;
+      readonly replicaLagMs?: number;
       readonly hostRetentionMs: number;
       readonly queueRetentionMs: number;
       readonly cleanIntervalMs: number;

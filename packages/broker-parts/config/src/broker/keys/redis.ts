@@ -133,7 +133,7 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
     description:
       "Number of servers, including the primary, that must have a report before it is acknowledged (WAIT). While fewer respond, reports are refused.",
   }),
-  replicaLagMsMax: key(duration({ min: 0, max: 10 * minute }), {
+  replicaLagMs: key(duration({ min: 0, max: 10 * minute }), {
     default: 0,
     restart: false,
     description:
