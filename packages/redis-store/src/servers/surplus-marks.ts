@@ -60,12 +60,11 @@ export class SurplusMarks {
     const { servers, storeMarks, writeMarks, check, isEvidence } = this.#deps;
     const primaries = servers.primaries();
     const { ids } = storeMarks;
-    const written = new Set(writeMarks.tags);
     const successors = new Map<string, string>();
-    for (const tag of new Set([...Object.keys(ids), ...written])) {
+    for (const tag of new Set([...Object.keys(ids), ...writeMarks.tags])) {
       const successor = primaries.find((primary) => hasTag(primary, tag))?.tag;
       if (successor === undefined || successor === tag || isEvidence(tag)) continue;
-      if (successor in ids && written.has(successor)) successors.set(tag, successor);
+      if (successor in ids && writeMarks.has(successor)) successors.set(tag, successor);
       // Otherwise nothing might prompt a check, because a primary's first slot can change without a new link.
       else storeMarks.scheduleCheck();
     }

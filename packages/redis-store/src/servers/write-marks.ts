@@ -99,6 +99,8 @@ export class WriteMarks {
   /** Unlike the writer id, it changes with each restart. */
   readonly #runId = randomBytes(8).toString("hex");
   readonly #marks = new Map<string, number>();
+  /** The tags to which this process has sent a field. A command that has timed out may still have set it. */
+  readonly #sent = new Set<string>();
   /** The value of `misses` when each mark was set. The marks of an earlier process have none. */
   readonly #missesAtMark = new Map<string, number>();
   /** The gaps that each server stores, by hash tag. */
@@ -145,9 +147,14 @@ export class WriteMarks {
     }
   }
 
-  /** The tags under which this process has marks. */
+  /** The tags under which this process may have fields. */
   get tags(): string[] {
-    return [...this.#marks.keys()];
+    return [...new Set([...this.#marks.keys(), ...this.#sent])];
+  }
+
+  /** Whether this process has a mark under a tag, which it checks. */
+  has(tag: string): boolean {
+    return this.#marks.has(tag);
   }
 
   /** Refers to a tag before its first mark is set, so that other processes keep its store mark. It never rejects. */
@@ -155,6 +162,7 @@ export class WriteMarks {
     // Before the start, the writer id is not final, and the first look follows at once.
     if (this.#timer === undefined || this.#marks.has(tag)) return;
     const { servers, marksKey } = this.#deps;
+    this.#sent.add(tag);
     const command = ["EVAL", setScript, 1, marksKey(tag), referencesPrefix + this.#writer, 0] as const;
     await servers.send(tag, [command], { signal: AbortSignal.timeout(intervalMs) }).catch(() => {
       // The next look sets the same field.
@@ -176,7 +184,8 @@ export class WriteMarks {
   /** Stops setting and checking the marks of a tag. The next look follows within a second. */
   async forget(tag: string): Promise<void> {
     while (this.#looking !== undefined) await this.#looking;
-    for (const known of [this.#marks, this.#missesAtMark, this.#gaps, this.#deleted]) known.delete(tag);
+    for (const known of [this.#marks, this.#sent, this.#missesAtMark, this.#gaps, this.#deleted])
+      known.delete(tag);
     this.#isDue = true;
   }
 
@@ -321,6 +330,7 @@ export class WriteMarks {
     this.#isDue = false;
     this.#lookedAtMs = performance.now();
     const tags = [...new Set([...this.#marks.keys(), ...servers.primaries().map(({ tag }) => tag)])];
+    for (const tag of tags) this.#sent.add(tag);
     const endMs = this.#writtenAtMs;
     const misses = this.#deps.misses();
     const marks = tags.map((tag) => Math.max(Math.floor(now()), (this.#marks.get(tag) ?? 0) + 1));
