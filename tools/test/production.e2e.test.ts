@@ -121,11 +121,12 @@ describe.runIf(canRun)("the page on production", () => {
   });
 
   test("has one host for each machine, with its own series for localhost", async () => {
+    const query = 'count(up{job="node", instance=~"mon-..example.org:9100"})';
+    await expect.poll(() => valueAt(machines[0]!, query), patience).toBe(3);
     const hosts = (await monctl(machines[0]!, "hosts --quiet")).split("\n");
     expect(hosts.filter((id) => id.startsWith("mon-")).sort()).toEqual(
       names.map((name) => `${name}.example.org`),
     );
-    expect(await valueAt(machines[0]!, 'count(up{job="node", instance=~"mon-..example.org:9100"})')).toBe(3);
   });
 
   test("lets each service read only its own secrets", async () => {

@@ -184,3 +184,22 @@ it("targets leave an agent that cannot reach them, and the status names it", { t
     .toMatch(/agent cut-off: it cannot reach \d+ targets/);
   await sharedBy(["good"], broker);
 });
+
+it("a node retires when its targets have left, and its agent gets SIGTERM", { timeout }, async () => {
+  const startAgent = await setUp();
+  await using temp = await TempDirectory.create();
+  await using broker = await BrokerProcess.start({ args: ["--set=agents.heartbeatIntervalMs=1s"] });
+  const file = join(temp.path, "targets.json");
+  const targets = [`127.0.0.1:${await freePort()}`];
+  await writeFile(file, JSON.stringify([{ targets, labels: { instance: "kubelet", node: "node-1" } }]));
+  const fields = { static_configs: [], file_sd_configs: [{ files: [file], refresh_interval: "1s" }] };
+  const agent = await startAgent("node-1", broker, { fields });
+  const up = async () => (await fetch(`${broker.httpUrl}/api/v1/query?query=up`)).text();
+  const keys = async () => (await broker.hosts.findHosts({})).hosts.map(({ key }) => key);
+  await expect.poll(up, waiting).toContain("kubelet");
+  await writeFile(file, "[]");
+  await expect.poll(up, waiting).not.toContain("kubelet");
+  expect(await keys()).toContain("node-1");
+  await agent.stop("SIGTERM");
+  await expect.poll(keys, waiting).not.toContain("node-1");
+});
