@@ -92,6 +92,7 @@ export { MemoryNetwork } from "./memory/memory-network.ts";
 export { MemorySnapshotStore } from "./memory/memory-snapshot-store.ts";
 export { MemoryStableStore } from "./memory/memory-stable-store.ts";
 export type * from "./message.ts";
+export { ClientSession, type ClientSessionOptions } from "./node/client-session.ts";
 export type { Clock, Timer } from "./node/clock.ts";
 export type { RaftNodeEvents } from "./node/events.ts";
 export { FsmParts } from "./node/fsm-parts.ts";
@@ -101,7 +102,7 @@ export type { Applied } from "./node/pending-proposals.ts";
 export { type CallOptions, RaftNode, type RaftNodeConfig, type RaftNodeState } from "./node/raft-node.ts";
 export type { RaftNodeDeps } from "./node/raft-node-deps.ts";
 export {
-  ClientSession,
+  enableSessionExpiry,
   type ResultCodec,
   type SessionOptions,
   type SessionResult,

@@ -1,9 +1,9 @@
-import { assertCommand, describeValue } from "../arguments.ts";
-import type { Entry } from "../entry.ts";
+import { describeValue } from "../arguments.ts";
+import type { Entry, LogIndex } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
-import { CommandAttempts, commandAttempts } from "./command-attempts.ts";
 import { parseResult, stringifyResult } from "./json-result.ts";
+import { decodeSessionCommand, expiryCommand, type SessionCommand, sinceOf } from "./session-command.ts";
 
 /** Encodes results of a state machine, which are stored for repeated commands and in snapshots. */
 export interface ResultCodec<Result> {
@@ -30,73 +30,20 @@ export type SessionResult<Result> =
       /** Whether the command had been applied before; then this is its first result. */
       readonly repeated: boolean;
     }
-  /** Not applied: the client was forgotten, it skipped a command, or a later command of it has been applied. */
+  /**
+   * Not applied by this proposal: the session was evicted, skipped a command, or has applied a later one. An earlier proposal of the
+   * command may have been applied.
+   */
   | { readonly kind: "expired" }
   /** Not applied: the bytes are not a session command. This is a result rather than an error, which would stop every member. */
   | { readonly kind: "malformed" };
 
-/** Numbers the commands of a client, so that each is applied once even if it is proposed several times. Propose one at a time. */
-export class ClientSession {
-  readonly clientId: string;
-  /** The id under which the state machine knows the current session. */
-  #id: Uint8Array;
-  #restarts = 0;
-  #serial = 0;
-  #lastAttempts: CommandAttempts | undefined;
-
-  /** @param clientId - never reused: take a random one for each run of a client. 1 to 255 bytes of UTF-8 */
-  constructor(clientId: string) {
-    this.#id = encoder.encode(clientId);
-    const { length } = this.#id;
-    if (length === 0 || length > 255) {
-      throw new RangeError(`expected a client id of 1 to 255 bytes, got ${length}`);
-    }
-    this.clientId = clientId;
-  }
-
-  /**
-   * Encodes the next command. Propose the same bytes until the outcome is known.
-   *
-   * If `RaftNode.propose` refuses the returned array, you may repeat it or continue with the next command. The session cannot
-   * see the refusal of a copy, such as one sent to another process: repeat that command, or create a new session.
-   */
-  command(data: Uint8Array): Uint8Array {
-    assertCommand(data);
-    if (this.#lastAttempts?.isRefused) this.#restart();
-    this.#serial++;
-    const id = this.#id;
-    const bytes = new Uint8Array(1 + 1 + id.length + 8 + data.length);
-    const view = new DataView(bytes.buffer);
-    view.setUint8(0, FORMAT);
-    view.setUint8(1, id.length);
-    bytes.set(id, 2);
-    view.setBigUint64(2 + id.length, BigInt(this.#serial));
-    bytes.set(data, 2 + id.length + 8);
-    this.#lastAttempts = new CommandAttempts();
-    commandAttempts.set(bytes, this.#lastAttempts);
-    return bytes;
-  }
-
-  /**
-   * Continues under a new id, because state machines accept no gap in the serial numbers. Reusing the refused command's number
-   * would be unsafe: if the caller proposed that command again, one of the two would get the other's result.
-   */
-  #restart(): void {
-    const id = encoder.encode(`${this.clientId}\0${++this.#restarts}`);
-    if (id.length > 255) {
-      throw new RangeError("the client id is too long to continue after a refusal: create a new session");
-    }
-    this.#id = id;
-    this.#serial = 0;
-  }
-}
-
 /**
- * Makes a state machine apply each command of a {@link ClientSession} exactly once (§8, thesis §6.3). A proposal
+ * Makes a state machine apply each command of a `ClientSession` exactly once (§8, thesis §6.3). A proposal
  * whose outcome is unknown can then be repeated.
  *
- * Sessions are part of the state, with its snapshots and hash. The first command of a client opens its session, so client ids
- * must not be reused: the first command of a forgotten client would be applied again.
+ * Sessions are part of the state, with its snapshots and hash. The first command of a client opens its session. Without
+ * {@link enableSessionExpiry}, it does so again after the session was evicted.
  */
 export function withSessions<Result>(
   fsm: FSM<Result>,
@@ -104,6 +51,24 @@ export function withSessions<Result>(
 ): FSM<SessionResult<Result>> {
   return new SessionMachine(fsm, options.maxSessions ?? 4096, options.codec ?? json());
 }
+
+/**
+ * Makes the first command of an evicted session expire, instead of being applied again. That holds for each `ClientSession` with
+ * `appliedIndex`. The change is part of the log, and a repeat has no effect.
+ *
+ * Call it only when all members run release 0.5 or newer, and do not downgrade afterwards. An older member would ignore it, and
+ * could diverge.
+ *
+ * @param propose - proposes a command to the state machine of {@link withSessions}: `(command) => node.propose(command)`
+ */
+export async function enableSessionExpiry(propose: (command: Uint8Array) => Promise<unknown>): Promise<void> {
+  await propose(expiryCommand.slice());
+}
+
+type SessionRow = [id: string, serial: number, resultInBase64: string];
+
+/** The first line of a snapshot. It is a list until expiry is enabled, and releases before 0.5 fail on the other form. */
+type SessionsHeader = SessionRow[] | { readonly floor: LogIndex; readonly sessions: SessionRow[] };
 
 interface Session {
   serial: number;
@@ -117,6 +82,11 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
   readonly #codec: ResultCodec<Result>;
   /** The sessions in least recently used order. */
   #sessions = new Map<string, Session>();
+  /**
+   * Every evicted session has an index below this one in its id, so an unknown session with such an index may have been open before.
+   * Undefined until expiry is enabled.
+   */
+  #floor: LogIndex | undefined;
 
   constructor(fsm: FSM<Result>, maxSessions: number, codec: ResultCodec<Result>) {
     if (!Number.isSafeInteger(maxSessions) || maxSessions < 1) {
@@ -156,8 +126,10 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
     const rest = new HeaderReader(chunks);
     const header = await rest.header();
     await this.#fsm.restore(rest.chunks());
+    const parsed = JSON.parse(header) as SessionsHeader;
+    this.#floor = Array.isArray(parsed) ? undefined : parsed.floor;
     this.#sessions = new Map(
-      (JSON.parse(header) as [string, number, string][]).map(([id, serial, result]) => [
+      (Array.isArray(parsed) ? parsed : parsed.sessions).map(([id, serial, result]) => [
         id,
         { serial, result: Buffer.from(result, "base64") },
       ]),
@@ -165,35 +137,53 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
   }
 
   async #applyOne(entry: Entry): Promise<SessionResult<Result>> {
-    const command = decode(entry);
+    const command = decodeSessionCommand(entry.data);
     if (command === undefined) {
+      // Until the table is full, no session has been evicted.
+      if (Buffer.compare(entry.data, expiryCommand) === 0)
+        this.#floor ??= this.#sessions.size < this.#maxSessions ? 0 : entry.index;
       return { kind: "malformed" };
     }
-    const { clientId, serial, data } = command;
-    const session = this.#sessions.get(clientId);
-    if (session === undefined ? serial !== 1 : serial < session.serial || serial > session.serial + 1) {
+    const { id, serial, data } = command;
+    const session = this.#sessions.get(id);
+    if (
+      session === undefined
+        ? !this.#opens(command, entry.index)
+        : serial < session.serial || serial > session.serial + 1
+    ) {
       return { kind: "expired" };
     }
     if (session?.serial === serial) {
       return { kind: "applied", result: this.#codec.decode(session.result), repeated: true };
     }
     const [result] = await this.#fsm.apply([{ ...entry, data }]);
-    this.#sessions.delete(clientId);
-    this.#sessions.set(clientId, { serial, result: this.#codec.encode(result as Result) });
-    if (this.#sessions.size > this.#maxSessions) {
-      this.#sessions.delete(this.#sessions.keys().next().value!);
-    }
+    this.#sessions.delete(id);
+    this.#sessions.set(id, { serial, result: this.#codec.encode(result as Result) });
+    if (this.#sessions.size > this.#maxSessions) this.#evictOldest(entry.index);
     return { kind: "applied", result: result as Result, repeated: false };
   }
 
+  #opens({ id, serial }: SessionCommand, index: LogIndex): boolean {
+    const since = sinceOf(id);
+    if (this.#floor === undefined || since === undefined) return serial === 1;
+    return serial === 1 && since >= this.#floor && since < index;
+  }
+
+  #evictOldest(index: LogIndex): void {
+    const id = this.#sessions.keys().next().value!;
+    this.#sessions.delete(id);
+    const since = sinceOf(id);
+    // Before expiry was enabled, a session could open with an index of the future. The floor must not exclude all new sessions.
+    if (this.#floor !== undefined && since !== undefined && since < index)
+      this.#floor = Math.max(this.#floor, since + 1);
+  }
+
   #sessionsText(): string {
-    return JSON.stringify(
-      [...this.#sessions].map(([id, { serial, result }]) => [
-        id,
-        serial,
-        Buffer.from(result).toString("base64"),
-      ]),
+    const sessions = [...this.#sessions].map(
+      ([id, { serial, result }]): SessionRow => [id, serial, Buffer.from(result).toString("base64")],
     );
+    const header: SessionsHeader = this.#floor === undefined ? sessions : { floor: this.#floor, sessions };
+    return JSON.stringify(header);
   }
 }
 
@@ -228,19 +218,6 @@ class HeaderReader {
   }
 }
 
-function decode({ data }: Entry): { clientId: string; serial: number; data: Uint8Array } | undefined {
-  const length = data[1] ?? 0;
-  if (data[0] !== FORMAT || data.length < 2 + length + 8) {
-    return undefined;
-  }
-  const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
-  return {
-    clientId: decoder.decode(data.subarray(2, 2 + length)),
-    serial: Number(view.getBigUint64(2 + length)),
-    data: data.subarray(2 + length + 8),
-  };
-}
-
 function json<Result>(): ResultCodec<Result> {
   return {
     encode: (result) => encoder.encode(stringifyResult(result)),
@@ -248,7 +225,6 @@ function json<Result>(): ResultCodec<Result> {
   };
 }
 
-const FORMAT = 1;
 const NEW_LINE = 10;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -13,6 +13,11 @@ export interface SimulationProfile {
   readonly thinkMsMean: number;
   /** The fraction of operations that are queries. */
   readonly queryRate: number;
+  /**
+   * If set, state machines keep only this many sessions, and clients often open new ones, so that commands are repeated after an
+   * eviction. A drawn profile does not set it.
+   */
+  readonly maxSessions?: number;
   readonly weather: NetworkWeather;
   readonly diskLatencyMsMean: number;
   readonly options: Partial<RaftNodeOptions>;

@@ -1,6 +1,8 @@
 import { RaftError } from "../errors.ts";
 import type { FSM } from "../fsm.ts";
-import { ClientSession, type SessionResult } from "../node/sessions.ts";
+import { ClientSession } from "../node/client-session.ts";
+import { decodeSessionCommand, expiryCommand } from "../node/session-command.ts";
+import type { SessionResult } from "../node/sessions.ts";
 import type { Referee } from "./referee/referee.ts";
 import { hold } from "./referee/violation.ts";
 import type { SeededRandom } from "./seeded-random.ts";
@@ -17,6 +19,8 @@ export interface SimClientDeps {
   readonly workload: SimulationWorkload<FSM>;
   readonly thinkMsMean: number;
   readonly queryRate: number;
+  /** Whether sessions are evicted. The client then enables their expiry first, and often opens a new one. */
+  readonly evicts: boolean;
 }
 
 /** The operation that a client has in progress. */
@@ -37,8 +41,10 @@ export class SimClient {
   /** The completed calls with their results, in order. */
   readonly calls: WorkloadCall[] = [];
   readonly #deps: SimClientDeps;
-  readonly #session: ClientSession;
-  #serial = 0;
+  readonly #id: string;
+  #session: ClientSession | undefined;
+  #sessionCount = 0;
+  #mustEnableExpiry: boolean;
   #call: Call | undefined;
   /** The current attempt number. Responses to earlier attempts are ignored. */
   #attempt = 0;
@@ -46,7 +52,8 @@ export class SimClient {
 
   constructor(id: string, deps: SimClientDeps) {
     this.#deps = deps;
-    this.#session = new ClientSession(id);
+    this.#id = id;
+    this.#mustEnableExpiry = deps.evicts;
   }
 
   /** Whether it waits for an answer. */
@@ -77,13 +84,25 @@ export class SimClient {
   #next(): Call {
     const { loop, queryRate, random, workload } = this.#deps;
     const calledAt = loop.now;
+    if (this.#mustEnableExpiry)
+      return { kind: "command", input: expiryCommand, bytes: expiryCommand.slice(), calledAt };
     if (random.chance(queryRate)) {
       const query = workload.query?.(random) ?? { input: undefined, run: () => undefined };
       return { kind: "query", query, calledAt };
     }
     const input = workload.command(random);
-    this.#serial++;
-    return { kind: "command", input, bytes: this.#session.command(input), calledAt };
+    return { kind: "command", input, bytes: this.#sessionOfNext().command(input), calledAt };
+  }
+
+  #sessionOfNext(): ClientSession {
+    const { evicts, hosts, random } = this.#deps;
+    if (!evicts) this.#session ??= new ClientSession(this.#id);
+    else if (this.#session === undefined || random.chance(0.5)) {
+      const appliedIndex = (): number =>
+        random.pick(hosts.filter(({ used }) => used)).node?.status().applied ?? 0;
+      this.#session = new ClientSession(`${this.#id}.${++this.#sessionCount}`, { appliedIndex });
+    }
+    return this.#session;
   }
 
   #try(): void {
@@ -147,23 +166,28 @@ export class SimClient {
   }
 
   #told(call: Call & { kind: "command" }, result: SessionResult<unknown>): void {
-    const { loop, referee } = this.#deps;
-    const request = requestName(this.#session.clientId, this.#serial);
-    const returnedAt = loop.now;
-    referee.later(() => {
-      hold(
-        result.kind === "applied",
-        "each request once",
-        () => `${request} was not applied: ${result.kind}`,
-      );
-    });
-    if (result.kind === "applied") {
-      const { calledAt, input } = call;
-      const output = result.result;
+    const { evicts, loop, referee } = this.#deps;
+    const command = decodeSessionCommand(call.bytes);
+    if (command === undefined) this.#mustEnableExpiry = false;
+    else {
+      const request = requestName(command.id, command.serial);
+      const returnedAt = loop.now;
+      if (result.kind !== "applied") this.#session = undefined;
       // The referee learns the request's index only at the end of this step.
       referee.later(() => {
+        hold(
+          result.kind === "applied" || (evicts && result.kind === "expired"),
+          "each request once",
+          () => `${request} was not applied: ${result.kind}`,
+        );
         const revision = referee.machines.indexOf(request);
-        this.calls.push({ kind: "command", input, output, calledAt, returnedAt, revision });
+        // An expired command may have taken effect before, and the history of the workload must then have it.
+        const first = (result.kind === "applied" ? result : referee.machines.resultOf(request)) as
+          | SessionResult<unknown>
+          | undefined;
+        if (first?.kind !== "applied") return;
+        const { calledAt, input } = call;
+        this.calls.push({ kind: "command", input, output: first.result, calledAt, returnedAt, revision });
       });
     }
     this.#done(undefined);

@@ -211,7 +211,7 @@ export class SimHost {
             "state machine safety",
             () => `${this.id} applied ${entry.index}/${entry.term}, which is not committed`,
           );
-          referee.machines.applied(entry, chain, request);
+          referee.machines.applied(entry, chain, request, result);
         });
       },
       restored: (index, chain) => referee.later(() => referee.machines.restored(index, chain)),

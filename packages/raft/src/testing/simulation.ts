@@ -3,8 +3,10 @@ import { bootstrapBatch } from "../core/bootstrap.ts";
 import type { Status } from "../core/status.ts";
 import type { NodeId } from "../entry.ts";
 import type { FSM } from "../fsm.ts";
+import { ClientSession } from "../node/client-session.ts";
 import { raftNodeDefaults } from "../node/options.ts";
-import { ClientSession, type SessionResult, withSessions } from "../node/sessions.ts";
+import { decodeSessionCommand } from "../node/session-command.ts";
+import { type SessionResult, withSessions } from "../node/sessions.ts";
 import { drawFaults, type Fault } from "./fault.ts";
 import { FaultInjector } from "./fault-injector.ts";
 import { drawProfile, ELECTION_TIMEOUT_MS, type SimulationProfile } from "./profile.ts";
@@ -124,7 +126,7 @@ class Simulation {
     const random = new SeededRandom(options.seed);
     const ids = Array.from({ length: options.nodes ?? 5 }, (_, at) => `n${at + 1}`);
     this.#profile = { ...drawProfile(random.stream("profile"), ids.length), ...options.profile };
-    const { clients, queryRate, thinkMsMean } = this.#profile;
+    const { clients, queryRate, thinkMsMean, maxSessions } = this.#profile;
     this.#faults =
       options.faults ??
       drawFaults(random.stream("faults"), this.#profile.faultGapMsMean, ids, this.#steps * MAX_STEP_MS);
@@ -156,7 +158,7 @@ class Simulation {
       requestOf,
       createFsm: () => {
         const machine = this.#workload.createFsm();
-        const fsm = withSessions<unknown>(machine);
+        const fsm = withSessions<unknown>(machine, maxSessions === undefined ? {} : { maxSessions });
         return { machine, fsm: options.wrapFsm?.(fsm) ?? fsm };
       },
       config: { ...this.#profile.options, clusterId: "simulation", bootstrap: { voters, learners } },
@@ -168,10 +170,20 @@ class Simulation {
       host.disk.latencyMsMean = this.#profile.diskLatencyMsMean;
     }
     const [workload, referee, loop] = [this.#workload, this.#referee, this.#loop];
+    const evicts = maxSessions !== undefined;
     this.#clients = Array.from({ length: clients }, (_, at) => {
       const own = random.stream(`client/${at}`);
       const name = `client-${at}`;
-      return new SimClient(name, { loop, random: own, referee, hosts, workload, thinkMsMean, queryRate });
+      return new SimClient(name, {
+        loop,
+        random: own,
+        referee,
+        hosts,
+        workload,
+        thinkMsMean,
+        queryRate,
+        evicts,
+      });
     });
     for (const host of hosts.slice(0, voters.length + learners.length)) {
       host.boot();
@@ -308,6 +320,9 @@ class Simulation {
     }
     this.#counts.recoveries++;
     await this.#awaitLeader();
+    // The last command has no index in its session's id, so other clients must not evict that session.
+    if (this.#profile.maxSessions !== undefined)
+      await this.#await(100, "the clients to finish", () => this.#clients.every(({ busy }) => !busy));
     await this.#await(20, "a proposal to be committed", this.#proposal());
     await this.#await(100, "all members to agree", () => this.#agrees());
     const commits = this.#referee.commits;
@@ -446,10 +461,8 @@ function requestOf(data: Uint8Array, result: unknown): string | undefined {
   if (kind !== "applied" || repeated === true) {
     return undefined;
   }
-  const length = data[1]!;
-  const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
-  const clientId = new TextDecoder().decode(data.subarray(2, 2 + length));
-  return requestName(clientId, Number(view.getBigUint64(2 + length)));
+  const { id, serial } = decodeSessionCommand(data)!;
+  return requestName(id, serial);
 }
 
 function summary(host: SimHost): string {

@@ -1,5 +1,12 @@
 import { describe, expect, it } from "vitest";
-import { ClientSession, type Entry, type FSM, type SessionResult, withSessions } from "../../src/index.ts";
+import {
+  ClientSession,
+  type Entry,
+  enableSessionExpiry,
+  type FSM,
+  type SessionResult,
+  withSessions,
+} from "../../src/index.ts";
 import { bytes, ListMachine, Trio } from "./trio.ts";
 
 let index = 0;
@@ -86,6 +93,87 @@ describe("sessions (§8, thesis §6.3)", () => {
     await expect(machine.restore((async function* () {})())).rejects.toMatchObject({
       code: "RAFT_SNAPSHOT_CORRUPT",
     });
+  });
+});
+
+describe("the expiry of sessions", () => {
+  const first = (id: string, appliedIndex = () => index) =>
+    new ClientSession(id, { appliedIndex }).command(bytes(id));
+  const enable = (machine: FSM<SessionResult<number>>) =>
+    enableSessionExpiry((command) => applyOne(machine, command));
+  const snapshotOf = async (machine: FSM<SessionResult<number>>) => {
+    let text = "";
+    for await (const chunk of (await machine.snapshot()).chunks()) text += Buffer.from(chunk);
+    return text;
+  };
+  const restored = async (text: string) => {
+    const machine = withSessions(new ListMachine(), { maxSessions: 1 });
+    await machine.restore(
+      (async function* () {
+        yield bytes(text);
+      })(),
+    );
+    return machine;
+  };
+
+  it.each(["before", "after"])(
+    "expires the first command of an evicted session, if it is enabled %s the eviction",
+    async (when) => {
+      const list = new ListMachine();
+      const machine = withSessions(list, { maxSessions: 1 });
+      if (when === "before") await enable(machine);
+      const payment = first("pay");
+      await applyOne(machine, payment);
+      await applyOne(machine, first("b"));
+      await enable(machine);
+      for (const copy of [await restored(await snapshotOf(machine)), machine]) {
+        expect(await applyOne(copy, payment)).toEqual({ kind: "expired" });
+        expect(await applyOne(copy, first("c"))).toMatchObject({ kind: "applied" });
+      }
+      expect(list.list).toEqual(["pay", "b", "c"]);
+    },
+  );
+
+  it("keeps the rule and the snapshots of earlier releases until it is enabled", async () => {
+    const machine = withSessions(new ListMachine(), { maxSessions: 1 });
+    const payment = first("pay", () => 0);
+    for (const command of [payment, first("b"), payment]) await applyOne(machine, command);
+    expect(await snapshotOf(machine)).toBe('[["pay\\u0000@0",1,"Mg=="]]\n["pay","b","pay"]');
+  });
+
+  it("reads a snapshot of its first format", async () => {
+    const machine = await restored('{"floor":1,"sessions":[["a\\u0000@1",1,"MA=="]]}\n["a"]');
+    index += 2;
+    expect(
+      await applyOne(
+        machine,
+        first("a", () => 1),
+      ),
+    ).toEqual({ kind: "applied", result: 0, repeated: true });
+    expect(
+      await applyOne(
+        machine,
+        first("b", () => 0),
+      ),
+    ).toEqual({ kind: "expired" });
+  });
+
+  it("is not disturbed by an index of the future, or by clients without an index", async () => {
+    const machine = withSessions(new ListMachine(), { maxSessions: 1 });
+    await applyOne(
+      machine,
+      first("early", () => 1e9),
+    );
+    await enable(machine);
+    expect(
+      await applyOne(
+        machine,
+        first("late", () => 1e9),
+      ),
+    ).toEqual({ kind: "expired" });
+    for (const next of [() => first("a"), () => new ClientSession("b").command(bytes("b")), () => first("c")])
+      expect(await applyOne(machine, next())).toMatchObject({ kind: "applied" });
+    expect(() => first("d", () => Number.NaN)).toThrow("expected appliedIndex to return a log index");
   });
 });
 

@@ -43,6 +43,38 @@ describe("a simulated cluster", () => {
     expect(sum.queries / runs).toBeGreaterThan(5);
   });
 
+  it("applies each command once although sessions are evicted, but only with their expiry", {
+    timeout: 600_000,
+  }, async () => {
+    const run = (seed: number, more: Partial<SimulationOptions> = {}) =>
+      simulate({
+        seed,
+        steps: 4000,
+        nodes: 3,
+        profile: { maxSessions: 1 + (seed % 3), clients: 6, queryRate: 0.1 },
+        ...more,
+      });
+    const withoutExpiry: SimulationOptions["wrapFsm"] = (fsm) => ({
+      apply: (entries) =>
+        fsm.apply(
+          entries.map((entry) => (entry.data[0] === 0 ? { ...entry, data: new Uint8Array() } : entry)),
+        ),
+      snapshot: () => fsm.snapshot(),
+      restore: (chunks) => fsm.restore(chunks),
+    });
+    const seeds = seededCount(10, 60);
+    let commands = 0;
+    let found: string | undefined;
+    for (let seed = 1; seed <= seeds; seed++) {
+      const { violation, counts } = await run(seed);
+      expect(violation, `seed ${seed}`).toBeUndefined();
+      commands += counts.commands;
+      found ??= (await run(seed, { wrapFsm: withoutExpiry })).violation?.message;
+    }
+    expect(commands / seeds).toBeGreaterThan(10);
+    expect(found).toContain("took effect twice");
+  });
+
   it("repeats a run exactly from its seed", async () => {
     const seeds = seededCount(4, 10);
     const hashes = new Set<string>();

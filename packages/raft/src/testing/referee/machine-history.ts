@@ -10,12 +10,13 @@ export class MachineHistory {
   readonly #chains: (string | undefined)[] = [];
   /** The index at which each request took effect. */
   readonly #requests = new Map<string, LogIndex>();
+  readonly #results = new Map<string, unknown>();
 
   /**
    * @param request - the client request that this command executed, if any
    * @throws {Violation} when another machine has a different history, or the request already took effect
    */
-  applied({ index }: Entry, chain: string, request: string | undefined): void {
+  applied({ index }: Entry, chain: string, request: string | undefined, result?: unknown): void {
     if (this.#chains[index] === undefined) {
       this.#chains[index] = chain;
       if (request !== undefined) {
@@ -26,6 +27,7 @@ export class MachineHistory {
           () => `request ${request} took effect twice, at ${before} and ${index}`,
         );
         this.#requests.set(request, index);
+        this.#results.set(request, result);
       }
       return;
     }
@@ -44,6 +46,11 @@ export class MachineHistory {
       "a snapshot is its log",
       () => `a snapshot differs from the history up to ${index}`,
     );
+  }
+
+  /** Returns what the state machine returned when a request took effect. */
+  resultOf(request: string): unknown {
+    return this.#results.get(request);
   }
 
   /** Returns the index at which a request took effect, or undefined if it did not. */
