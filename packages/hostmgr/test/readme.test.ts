@@ -18,7 +18,7 @@ const snippets = await readmeSnippets(root);
 
 describe("the README", () => {
   it("has snippets that type-check", async () => {
-    expect(snippets).toHaveLength(2);
+    expect(snippets).toHaveLength(3);
     expect(await snippetTypeErrors(root, snippets)).toBe("");
   });
 

@@ -1,4 +1,4 @@
-import type { LoadSignal } from "./broker-load.ts";
+import type { BrokerLoad, LoadSignal } from "./broker-load.ts";
 import { latencyProposalOf, type Proposal, proposalOf } from "./proposal.ts";
 import type { ScalingDecision, ScalingObservation, ScalingReason } from "./scaling-decision.ts";
 import { resolveScalingOptions, type ScalingOptions } from "./scaling-options.ts";
@@ -9,6 +9,13 @@ interface Recommendation {
   readonly brokers: number;
 }
 
+/** The option that has the target of each signal. */
+const targetOptions = [
+  ["cpu", "targetCpu"],
+  ["memory", "targetMemory"],
+  ["agentConnections", "targetConnections"],
+] as const;
+
 /**
  * Decides how many brokers a cluster needs. Call {@link Autoscaler.decide} about every 15 s, only on the leader, with the current
  * observation, and carry out the decision. It remembers recommendations for the length of the windows, and removes no broker
@@ -18,15 +25,22 @@ interface Recommendation {
  * lowest recommendation of the window for adding, the highest of the window for removing); the limits for each period, and the
  * wait after adding; minimum, maximum and quorum; a pause. When there are more brokers than the maximum, it removes some, with
  * all limits for removing.
+ *
+ * No broker is removed while a signal is unknown. A signal is ignored only if no target was passed for it, and no broker has ever
+ * reported it.
  */
 export class Autoscaler {
   #options: ScalingOptions;
+  /** The signals for which a target was passed, and those that were reported. */
+  #targeted: readonly string[];
+  readonly #reported = new Set<string>();
   /** The recommendations within the longer of the two windows, oldest first. */
   #recommendations: Recommendation[] = [];
 
   /** @throws {RangeError} naming the option that is out of range */
   constructor(options: Partial<ScalingOptions> = {}) {
     this.#options = resolveScalingOptions(options);
+    this.#targeted = targetedIn(options);
   }
 
   /**
@@ -37,22 +51,27 @@ export class Autoscaler {
    */
   configure(options: Partial<ScalingOptions>): void {
     this.#options = resolveScalingOptions(options);
+    this.#targeted = targetedIn(options);
   }
 
   /**
    * Returns the decision for an observation. O(brokers + recorded recommendations).
    *
    * @param observation - if its `nowMs` is earlier than that of the previous call, the previous time is used
+   * @throws {RangeError} if a load has a custom signal without a target
    */
   decide(observation: ScalingObservation): ScalingDecision {
     const { loads, creating, nowMs, manual, replicationFactor, voters } = observation;
     const current = loads.length + creating;
-    const proposals = this.#proposalsFor(observation);
+    const { proposals, customProposals } = this.#proposalsFor(observation);
+    const isUsed = ({ signal }: Proposal): boolean =>
+      signal === "ackP95Ms" || this.#targeted.includes(signal) || this.#reported.has(signal);
+    const used = [...proposals.filter(isUsed), ...customProposals];
     const reasons: ScalingReason[] = [];
-    const wanted = manual ?? wantedBy(proposals, current, reasons);
+    const wanted = manual ?? wantedBy(used, current, reasons);
     if (manual !== undefined) reasons.push("Manual");
     const atMs = Math.max(nowMs, this.#recommendations.at(-1)?.atMs ?? nowMs);
-    const allowed = this.#allowed(wanted, current, proposals, reasons);
+    const allowed = this.#allowed(wanted, current, used, reasons);
     this.#note({ atMs, brokers: allowed });
     // Windows and waits are for signals that fluctuate, not for a number that was set manually.
     const isManual = allowed === manual;
@@ -63,21 +82,39 @@ export class Autoscaler {
       reasons.push("Paused");
       desired = current;
     }
-    return { atMs, current, desired, wanted, replicationFactor, voters, proposals, reasons };
+    return {
+      atMs,
+      current,
+      desired,
+      wanted,
+      replicationFactor,
+      voters,
+      proposals,
+      reasons,
+      ...(customProposals.length > 0 && { customProposals }),
+    };
   }
 
-  #proposalsFor({ loads, creating, nowMs }: ScalingObservation): Proposal[] {
-    const { tolerance, warmUpMs, targetCpu, targetMemory, targetConnections, ackP95MsMax } = this.#options;
+  #proposalsFor({ loads, creating, nowMs }: ScalingObservation): {
+    proposals: Proposal[];
+    customProposals: Proposal<string>[];
+  } {
+    const { tolerance, warmUpMs, ackP95MsMax, customTargets = {} } = this.#options;
+    assertTargeted(loads, customTargets);
+    for (const [signal] of targetOptions)
+      if (loads.some((load) => load[signal] !== undefined)) this.#reported.add(signal);
     const common = { loads, inFlight: creating, tolerance, nowMs, warmUpMs };
-    const targets: readonly (readonly [LoadSignal, number])[] = [
-      ["cpu", targetCpu],
-      ["memory", targetMemory],
-      ["agentConnections", targetConnections],
-    ];
-    return [
-      ...targets.map(([signal, target]) => proposalOf(signal, { ...common, target })),
-      latencyProposalOf({ loads, inFlight: creating, target: ackP95MsMax }),
-    ];
+    return {
+      proposals: [
+        ...targetOptions.map(([signal, option]) =>
+          proposalOf(signal, (load) => load[signal], { ...common, target: this.#options[option] }),
+        ),
+        latencyProposalOf({ loads, inFlight: creating, target: ackP95MsMax }),
+      ],
+      customProposals: Object.entries(customTargets).map(([name, target]) =>
+        proposalOf(name, ({ custom }) => custom?.[name], { ...common, target }),
+      ),
+    };
   }
 
   /**
@@ -87,7 +124,7 @@ export class Autoscaler {
   #allowed(
     wanted: number,
     current: number,
-    proposals: readonly Proposal[],
+    proposals: readonly Proposal<string>[],
     reasons: ScalingReason[],
   ): number {
     const { maxBrokers } = this.#options;
@@ -173,13 +210,27 @@ export class Autoscaler {
   }
 }
 
+function targetedIn(options: Partial<ScalingOptions>): LoadSignal[] {
+  return targetOptions.filter(([, option]) => options[option] !== undefined).map(([signal]) => signal);
+}
+
+function assertTargeted(loads: readonly BrokerLoad[], targets: Readonly<Record<string, number>>): void {
+  for (const { nodeId, custom } of loads) {
+    const name = Object.keys(custom ?? {}).find((key) => !Object.hasOwn(targets, key));
+    if (name !== undefined)
+      throw new RangeError(
+        `${nodeId} reports the signal ${name}, which has no target: add it to customTargets`,
+      );
+  }
+}
+
 function because(reason: ScalingReason, brokers: number, reasons: ScalingReason[]): number {
   reasons.push(reason);
   return brokers;
 }
 
 /** The highest number that a signal proposes. While metrics are missing, it is not below the current number. */
-function wantedBy(proposals: readonly Proposal[], current: number, reasons: ScalingReason[]): number {
+function wantedBy(proposals: readonly Proposal<string>[], current: number, reasons: ScalingReason[]): number {
   const numbers = proposals.map(({ brokers }) => brokers).filter((brokers) => brokers !== undefined);
   if (numbers.length === 0) return because("NoMetrics", current, reasons);
   const wanted = Math.max(...numbers);
@@ -188,10 +239,9 @@ function wantedBy(proposals: readonly Proposal[], current: number, reasons: Scal
 }
 
 /** Whether the load of any broker is unknown. Ack latency is ignored, because it does not measure load. */
-function hasUnknownLoad(proposals: readonly Proposal[]): boolean {
-  return proposals.some(
-    ({ signal, value, missing }) => signal !== "ackP95Ms" && (value === undefined || missing > 0),
-  );
+function hasUnknownLoad(proposals: readonly Proposal<string>[]): boolean {
+  const ofLoad = proposals.filter(({ signal }) => signal !== "ackP95Ms");
+  return ofLoad.length === 0 || ofLoad.some(({ value, missing }) => value === undefined || missing > 0);
 }
 
 /** Returns the number of brokers added since `sinceMs` or, with `sign` −1, the negated number of those removed. */

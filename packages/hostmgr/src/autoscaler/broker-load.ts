@@ -10,6 +10,8 @@ export interface BrokerLoad {
   readonly agentConnections?: number | undefined;
   /** 95th percentile of the time from a report's arrival to its ack, in milliseconds. */
   readonly ackP95Ms?: number | undefined;
+  /** Your own signals, by the names in `customTargets`. */
+  readonly custom?: Readonly<Record<string, number | undefined>> | undefined;
 }
 
 /** Signals that are averaged over brokers. */

@@ -1,8 +1,8 @@
 import { type BrokerLoad, isReading, type LoadSignal } from "./broker-load.ts";
 
 /** The number of brokers that a signal proposes. */
-export interface Proposal {
-  readonly signal: LoadSignal | "ackP95Ms";
+export interface Proposal<Signal extends string = LoadSignal | "ackP95Ms"> {
+  readonly signal: Signal;
   /** The mean over the warmed-up brokers that reported the signal (the maximum for `ackP95Ms`); undefined if none did. */
   readonly value: number | undefined;
   readonly target: number;
@@ -32,7 +32,11 @@ export interface ProposalInput {
  * @see Kubernetes' Horizontal Pod Autoscaler, "Algorithm details". Unlike there, removal waits while anything is missing
  * ({@link Proposal.missing}).
  */
-export function proposalOf(signal: LoadSignal, input: ProposalInput): Proposal {
+export function proposalOf<Signal extends string>(
+  signal: Signal,
+  readingOf: (load: BrokerLoad) => number | undefined,
+  input: ProposalInput,
+): Proposal<Signal> {
   const { loads, inFlight, target, tolerance, nowMs, warmUpMs } = input;
   const current = loads.length + inFlight;
   let sum = 0;
@@ -40,7 +44,7 @@ export function proposalOf(signal: LoadSignal, input: ProposalInput): Proposal {
   let missing = 0;
   let cold = inFlight;
   for (const load of loads) {
-    const reading = load[signal];
+    const reading = readingOf(load);
     const isCold = nowMs - load.activeSinceMs < warmUpMs;
     if (isCold) cold++;
     else if (isReading(reading)) {

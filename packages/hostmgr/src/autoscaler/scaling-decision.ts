@@ -74,6 +74,8 @@ export interface ScalingDecision {
   readonly replicationFactor?: number;
   readonly voters?: number;
   readonly proposals: readonly Proposal[];
+  /** The proposals of the signals in `customTargets`; absent if there are none. */
+  readonly customProposals?: readonly Proposal<string>[];
   /** The reason of the number, and each limit that changed it, in order. */
   readonly reasons: readonly ScalingReason[];
 }

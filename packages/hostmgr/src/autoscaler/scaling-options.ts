@@ -10,6 +10,11 @@ export interface ScalingOptions {
   readonly targetMemory: number;
   /** The target number of agent connections for each broker. Default 5,000. */
   readonly targetConnections: number;
+  /**
+   * The targets of your own signals, by name, for the mean of `BrokerLoad.custom`. Default none. For a figure of the whole pool, such
+   * as the length of a queue, each instance reports that figure divided by the number of instances.
+   */
+  readonly customTargets?: Readonly<Record<string, number>>;
   /** One broker is added when the 95th percentile of ack latency exceeds this. Default 200 ms. It never causes a removal. */
   readonly ackP95MsMax: number;
   /** How far a signal may deviate from its target without causing a change, as a fraction of the target. Default 0.1. */
@@ -55,7 +60,9 @@ export const defaultScalingOptions: ScalingOptions = Object.freeze({
 
 const day = 86_400_000;
 
-const ranges: Readonly<Record<keyof ScalingOptions, readonly [min: number, max: number]>> = {
+type NumericOption = Exclude<keyof ScalingOptions, "customTargets">;
+
+const ranges: Readonly<Record<NumericOption, readonly [min: number, max: number]>> = {
   minBrokers: [1, 1_000],
   maxBrokers: [1, 1_000],
   targetCpu: [0.05, 1],
@@ -78,10 +85,13 @@ export function resolveScalingOptions(options: Partial<ScalingOptions> = {}): Sc
   const resolved = { ...defaultScalingOptions, ...options };
   for (const [name, [min, max]] of Object.entries(ranges)) {
     // Object.entries types the names as string.
-    const value = resolved[name as keyof ScalingOptions];
+    const value = resolved[name as NumericOption];
     if (value >= min && value <= max) continue;
     throw new RangeError(`expected ${name} from ${min} to ${max}, got ${value}`);
   }
+  for (const [name, target] of Object.entries(resolved.customTargets ?? {}))
+    if (!(Number.isFinite(target) && target > 0))
+      throw new RangeError(`expected customTargets.${name} to be above 0, got ${target}`);
   if (resolved.minBrokers > resolved.maxBrokers) {
     const { minBrokers, maxBrokers } = resolved;
     throw new RangeError(`expected minBrokers to be at most maxBrokers, ${maxBrokers}, got ${minBrokers}`);

@@ -113,6 +113,37 @@ describe("the desired number", () => {
     });
   });
 
+  it("ignores only a signal that has no target and was never reported", () => {
+    const idle = { loads: loads(5, { cpu: 0.1, memory: undefined, agentConnections: undefined }) };
+    expect(watch(new Autoscaler({ targetCpu: 0.5 }), 20 * minute, idle).desired).toBe(4);
+    expect(watch(new Autoscaler({ targetMemory: 0.75 }), 20 * minute, idle).reasons).toEqual([
+      "MissingMetrics",
+    ]);
+    const scaler = new Autoscaler();
+    scaler.decide(observation(0));
+    expect(watch(scaler, 20 * minute, idle).reasons).toEqual(["MissingMetrics"]);
+  });
+
+  it("follows custom signals, and waits for them", () => {
+    const options = { customTargets: { queue: 100 } };
+    const desiredAt = (queue?: number) =>
+      watch(new Autoscaler(options), 20 * minute, {
+        loads: loads(4, { cpu: 0.1, memory: 0, agentConnections: 0, custom: { queue } }),
+      });
+    expect(desiredAt(150)).toMatchObject({
+      desired: 6,
+      customProposals: [{ signal: "queue", value: 150, brokers: 6 }],
+    });
+    expect([desiredAt(100).desired, desiredAt(10).desired]).toEqual([4, 3]);
+    expect(desiredAt(undefined).reasons).toEqual(["MissingMetrics"]);
+    expect(() => watch(new Autoscaler(options), 0, { loads: loads(1, { custom: { qeue: 1 } }) })).toThrow(
+      "b0 reports the signal qeue",
+    );
+    expect(() => new Autoscaler({ customTargets: { queue: 0 } })).toThrow(
+      "expected customTargets.queue to be above 0, got 0",
+    );
+  });
+
   it("treats an invalid value as missing", () => {
     const odd = [
       ...loads(5, { cpu: 0.1, memory: 0.1, agentConnections: 0 }),
@@ -246,7 +277,7 @@ describe("over a day of any load", () => {
     fc.assert(
       fc.property(cluster, fc.array(weather, { minLength: 1, maxLength: 60 }), (first, weathers) => {
         const { maxBrokers, replicationFactor, voters } = first;
-        const scaler = new Autoscaler({ maxBrokers });
+        const scaler = new Autoscaler({ maxBrokers, targetCpu: 0.7, targetMemory: 0.75 });
         const changes: ScalingChange[] = [];
         let { brokers } = first;
         let left = 0;
