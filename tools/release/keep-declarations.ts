@@ -4,7 +4,7 @@
  * `tools/test/fixtures/declarations/NAME`.
  *
  * Next to the declarations of each public subpath is a program that uses all of them against the current package. A deliberate change
- * gets a `@ts-expect-error` with the reason in that program.
+ * gets a `@ts-expect-error` with the reason in that program. `methods.txt` lists the methods of classes, for `released-methods.test.ts`.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -13,6 +13,7 @@ import { packageFolders } from "../build/workspaces.mjs";
 import { publicExports } from "../checks/manifests.ts";
 import { readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
+import { methodLines, methodsByClass } from "./class-methods.ts";
 import { KeptDeclarations } from "./kept-declarations.ts";
 import { loadDeclarations, programThatUses } from "./program-that-uses.ts";
 
@@ -38,10 +39,14 @@ for (const { name, files } of packages) {
   for (const file of files) fs.writeFileSync(path.join(folder, file.fileName), declarations.of(name, file));
 }
 const program = loadDeclarations(fs.globSync(path.join(target, "*/*.d.ts")));
-for (const { name, subpaths } of packages) {
+const lines: string[] = [];
+for (const { name, subpaths, files } of packages) {
+  const methods = new Map(files.flatMap((file) => [...methodsByClass(file)]));
   for (const subpath of subpaths) {
     const stem = path.join(target, path.basename(name), subpath === "." ? "index" : subpath);
     const text = programThatUses(path.posix.join(name, subpath), `${stem}.d.ts`, program);
     fs.writeFileSync(`${stem}.program.ts`, text);
+    lines.push(...methodLines(path.posix.join(name, subpath), text, methods));
   }
 }
+fs.writeFileSync(path.join(target, "methods.txt"), lines.join(""));

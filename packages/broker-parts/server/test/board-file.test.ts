@@ -30,3 +30,18 @@ it("does not apply a change that it could not write", async () => {
   await expect(file.propose(create)).rejects.toThrow(`could not write ${path}`);
   expect(file.state.boards).toEqual([]);
 });
+
+it("has backup methods that subclasses can override, and callers can pass on", () => {
+  class Marked extends BoardBackup {
+    override save(): string {
+      return `marked ${super.save()}`;
+    }
+  }
+  class Replaced extends BoardBackup {
+    override readonly save = (): string => "replaced";
+  }
+  const saves = [BoardBackup, Marked, Replaced].map(
+    (Backup) => new Backup(new BoardFile(undefined), { error() {} }).save,
+  );
+  expect(saves.map((save) => save())).toEqual([undefined, "marked undefined", "replaced"]);
+});

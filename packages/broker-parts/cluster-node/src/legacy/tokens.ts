@@ -40,21 +40,29 @@ export class StandaloneTokens {
 /** Saves the tokens of a standalone broker or of a cluster, as hashes, in the backups of a store. */
 export class TokenBackup {
   readonly name = "tokens";
-  readonly save: CollectionBackup["save"];
-  readonly restore: CollectionBackup["restore"];
+  readonly #backup: CollectionBackup;
 
   constructor(deps: {
     readonly cluster: ClusterNode | undefined;
     readonly standalone: StandaloneTokens;
     readonly now: () => number;
   }) {
-    const backup = backupOf(
+    this.#backup = backupOf(
       tokensPart.collections[0]!,
       tokenStoreOf(deps.cluster, deps.standalone),
       deps.now,
     );
-    this.save = backup.save;
-    this.restore = backup.restore;
+    // Callers of 0.4.0 may pass these on as functions, and subclasses of 0.3.0 override them as methods.
+    this.save = this.save.bind(this);
+    this.restore = this.restore.bind(this);
+  }
+
+  save(): string | undefined {
+    return this.#backup.save();
+  }
+
+  restore(saved: string, options: Parameters<CollectionBackup["restore"]>[1]): Promise<number> {
+    return this.#backup.restore(saved, options);
   }
 }
 

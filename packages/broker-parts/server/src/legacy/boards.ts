@@ -48,21 +48,29 @@ export class BoardBackup {
   readonly name = "boards";
   /** Why the last call of {@link save} could not read the boards. */
   problem: string | undefined;
-  readonly save: CollectionBackup["save"];
-  readonly restore: CollectionBackup["restore"];
+  readonly #backup: CollectionBackup;
+  readonly #logger: Pick<Logger, "error">;
 
   constructor(store: BoardStore, logger: Pick<Logger, "error">) {
-    const { save, restore } = backupOf(boardsPart.collections[0]!, store, Date.now);
-    this.restore = restore;
-    this.save = () => {
-      try {
-        this.problem = undefined;
-        return save();
-      } catch (error) {
-        logger.error({ err: error }, "the backup does not include the boards");
-        this.problem = "the boards cannot be read";
-        return undefined;
-      }
-    };
+    this.#backup = backupOf(boardsPart.collections[0]!, store, Date.now);
+    this.#logger = logger;
+    // Callers of 0.4.0 may pass these on as functions, and subclasses of 0.3.0 override them as methods.
+    this.save = this.save.bind(this);
+    this.restore = this.restore.bind(this);
+  }
+
+  save(): string | undefined {
+    try {
+      this.problem = undefined;
+      return this.#backup.save();
+    } catch (error) {
+      this.#logger.error({ err: error }, "the backup does not include the boards");
+      this.problem = "the boards cannot be read";
+      return undefined;
+    }
+  }
+
+  restore(saved: string, options: Parameters<CollectionBackup["restore"]>[1]): Promise<number> {
+    return this.#backup.restore(saved, options);
   }
 }
