@@ -1,12 +1,15 @@
 name: Benchmarks
 on:
   pull_request:
+  push:
+    branches: [main]
 
 permissions:
   contents: read
 
 concurrency:
-  group: bench-${{ github.ref }}
+  # Each push is compared with the one before it, so none may be cancelled.
+  group: bench-${{ github.event.pull_request.number || github.sha }}
   cancel-in-progress: true
 
 jobs:
@@ -23,10 +26,14 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      - name: compare with ${{ github.base_ref }}
+      - name: compare with the base
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
         run: |
           set -o pipefail
-          node tools/run.mjs tools/bench/compare.ts --base "origin/$GITHUB_BASE_REF" --rounds 7 | tee comparison.md
+          # The first push of a branch has no earlier commit, and a forced push may have removed it.
+          git cat-file -e "$BASE^{commit}" 2> /dev/null || BASE=HEAD~1
+          node tools/run.mjs tools/bench/compare.ts --base "$BASE" --rounds 7 | tee comparison.md
       - name: show the table
         if: always()
         run: grep '^|' comparison.md >> "$GITHUB_STEP_SUMMARY" || true
