@@ -6,10 +6,6 @@ on:
         description: Publish for real; otherwise only show what would happen
         type: boolean
         default: false
-      first-release:
-        description: Take the versions that are in the manifests
-        type: boolean
-        default: false
 
 permissions:
   contents: write
@@ -43,7 +39,6 @@ jobs:
       - run: >-
           node tools/run.mjs tools/release/release.ts
           ${{ inputs.publish && '--publish' || '' }}
-          ${{ inputs.first-release && '--first-release' || '' }}
         env:
           NPM_CONFIG_PROVENANCE: "true"
       - if: inputs.publish

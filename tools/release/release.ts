@@ -3,13 +3,13 @@
  *
  *     npm run release                         shows what would happen, changes nothing
  *     npm run release -- --publish            does it; after a failure, run it again
- *     npm run release -- --first-release      takes the versions that are there already
- *     npm run release -- --prepare 0.4.0      only writes this version of all packages into the files
+ *     npm run release -- --prepare 0.6.0      only writes this version of the apps, and the libraries' next ones, into the files
  *
- * Contributors write the changelogs. A release only replaces their heading "Unreleased" with the new version.
+ * A version that has no tag is released as it is, with or without `--first-release`. Contributors write the changelogs. A release
+ * only replaces their heading "Unreleased" with the new version.
  *
- * Every range on a sibling is raised to that sibling's new version. A package may use what a sibling has not released yet: the
- * commit that added it gives the sibling a new version in the same release.
+ * Every range on a sibling is raised to that sibling's new version, and is published with the package's own next release. A package may
+ * use what a sibling has not released yet: the commit that added it gives the sibling a new version in the same release.
  *
  * Apps get versions and tags as well; being private, they are not published.
  */
@@ -17,12 +17,13 @@ import { execFileSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
-import { releasePublish, releaseVersion } from "nx/release/index.js";
+import { releasePublish } from "nx/release/index.js";
 import { publicLibraryFolders, workspaceFolders } from "../build/workspaces.mjs";
 import { withSiblingRanges } from "../checks/manifests.ts";
 import { readManifest, readWorkspaces } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { publishAndTag } from "./publish-and-tag.ts";
+import { plannedVersions } from "./release-plan.ts";
 
 const { values } = parseArgs({
   options: {
@@ -34,38 +35,29 @@ const { values } = parseArgs({
 process.chdir(root);
 
 if (values.publish && values.prepare !== undefined)
-  throw new Error("--prepare publishes nothing: commit what it writes, then use --publish --first-release");
+  throw new Error("--prepare publishes nothing: commit what it writes, then use --publish");
 const dryRun = !values.publish && values.prepare === undefined;
 if (dryRun) console.log("dry run: nothing is written, tagged or published (--publish does)\n");
 
-const nx = path.join(root, "node_modules", ".bin", "nx");
-if (values.prepare === undefined)
-  execFileSync(nx, ["run-many", "-t", "build", "--parallel=2"], { stdio: "inherit" });
-
-const withoutGit = { gitCommit: false, gitTag: false, gitPush: false, stageChanges: false };
-if (values.prepare !== undefined) {
-  await releaseVersion({ ...withoutGit, firstRelease: true, specifier: values.prepare });
-  writeVersions();
-  writeChangelogHeadings();
-} else if (values["first-release"]) {
-  await release(readWorkspaces(root).map(({ manifest }) => `${manifest.name}@${manifest.version}`));
-} else {
-  const { projectsVersionData, releaseGraph } = await releaseVersion({ ...withoutGit, dryRun });
-  const tags = Object.entries(projectsVersionData).flatMap(([name, { newVersion }]) =>
-    newVersion === null ? [] : [`${name}@${newVersion}`],
-  );
-  if (tags.length === 0) {
-    console.log("nothing to release");
-  } else {
-    if (!dryRun) {
-      const files = [...writeVersions(), ...writeChangelogHeadings()];
-      // The retry of a failed release finds these changes committed.
-      if (execFileSync("git", ["status", "--porcelain", "--", ...files]).length > 0)
-        execFileSync("git", ["commit", "--message", "chore(release): publish", "--", ...files]);
-    }
-    await release(tags, { versionData: projectsVersionData, releaseGraph });
-  }
+const packages = readWorkspaces(root);
+const planned = plannedVersions(root, packages);
+if (values.prepare !== undefined)
+  for (const { manifest } of packages) if (manifest.private) planned.set(manifest.name, values.prepare);
+const tags = [...planned].map(([name, version]) => `${name}@${version}`);
+if (tags.length === 0) console.log("nothing to release");
+else if (dryRun) for (const tag of tags) console.log(`would tag ${tag}`);
+else {
+  for (const { folder, manifest } of packages)
+    writeJson(path.join(folder, "package.json"), {
+      ...manifest,
+      version: planned.get(manifest.name) ?? manifest.version,
+    });
+  const files = [...writeVersions(), ...writeChangelogHeadings()];
+  // The retry of a failed release finds these changes committed.
+  if (values.publish && execFileSync("git", ["status", "--porcelain", "--", ...files]).length > 0)
+    execFileSync("git", ["commit", "--message", "chore(release): publish", "--", ...files]);
 }
+if (tags.length > 0 && values.prepare === undefined) await release();
 
 /**
  * Copies the manifests' versions into the ranges on siblings, the examples, the Helm chart, the manual and the lockfile. npm would
@@ -120,14 +112,16 @@ function rewrite(file: string, change: (text: string) => string): void {
   writeFileSync(file, change(readFileSync(file, "utf8")));
 }
 
-async function release(
-  tags: readonly string[],
-  versions: Partial<Parameters<typeof releasePublish>[0]> = {},
-): Promise<void> {
-  if (dryRun) for (const tag of tags) console.log(`would tag ${tag}`);
+async function release(): Promise<void> {
+  const nx = path.join(root, "node_modules", ".bin", "nx");
+  const projects = packages.flatMap(({ manifest }) =>
+    planned.has(manifest.name) && !manifest.private ? [manifest.name] : [],
+  );
   const isPublished = await publishAndTag(root, dryRun ? [] : tags, async () => {
-    // Without `firstRelease`, nx asks the registry for each version, and skips those that an earlier attempt published.
-    const results = await releasePublish({ dryRun, ...versions });
+    if (projects.length === 0) return true;
+    execFileSync(nx, ["run-many", "-t", "build", "--parallel=2", "-p", ...projects], { stdio: "inherit" });
+    // nx asks the registry for each version, and skips those that an earlier attempt published.
+    const results = await releasePublish({ dryRun, projects });
     return Object.values(results).every(({ code }) => code === 0);
   });
   if (isPublished) return;
