@@ -30,6 +30,7 @@ const purePackages: ReadonlySet<string> = new Set([
   "@lezer/highlight",
   "@lezer/lr",
   "@prometheus-io/lezer-promql",
+  "@noble/hashes",
   "crc-32",
   "ipaddr.js",
   "re2js",

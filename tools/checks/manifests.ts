@@ -15,13 +15,21 @@ export const node20Packages: readonly string[] = [
   "@mon/regex",
 ];
 
+/** TypeScript finds declarations by this field when it does not read `exports`, as with `moduleResolution: node10`. */
+const typesVersions = { "*": { "*": ["dist/*.d.ts"] } };
+
 const scripts = ["test", "typecheck"];
 /**
  * nx runs these scripts as plain commands. Going through npm and an nx executor would add two processes and almost a second
  * each.
  */
 const directScripts = ["build", "test"];
-const dependencyGroups = ["dependencies", "optionalDependencies", "devDependencies"] as const;
+const dependencyGroups = [
+  "dependencies",
+  "optionalDependencies",
+  "devDependencies",
+  "peerDependencies",
+] as const;
 type DependencyGroup = (typeof dependencyGroups)[number];
 
 /**
@@ -97,6 +105,7 @@ function dependencyViolations(
         const range = siblingRange(siblingVersion);
         return version === range ? [] : [`expected ${name} ${range}, got ${version}`];
       }
+      if (group === "peerDependencies") return [];
       if (!/^\d+\.\d+\.\d+(-.+)?$/.test(version))
         return [`expected an exact version of ${name}, got ${version}`];
       const other = seen.get(name) ?? version;
@@ -120,8 +129,11 @@ function packageViolations(folder: string, manifest: Manifest): string[] {
     manifest.repository?.directory === folder ? [] : [`expected repository.directory ${folder}`],
     // npm refuses to install beside a version outside the range, even if the peer is optional and never imported.
     Object.entries(manifest.peerDependencies ?? {})
-      .filter(([, range]) => range !== "*")
+      .filter(([name, range]) => range !== "*" && !name.startsWith("@mon/"))
       .map(([name, range]) => `expected the range * for the peer ${name}, got ${range}`),
+    JSON.stringify(manifest.typesVersions) === JSON.stringify(typesVersions)
+      ? []
+      : [`expected typesVersions to be ${JSON.stringify(typesVersions)}`],
     ["dist", "src"]
       .filter((name) => !manifest.files?.includes(name))
       .map((name) => `expected ${name} in files`),

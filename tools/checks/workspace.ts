@@ -16,6 +16,7 @@ export interface Manifest {
   readonly repository?: { readonly directory?: string };
   readonly files?: readonly string[];
   readonly exports?: Readonly<Record<string, Readonly<Record<string, string>>>>;
+  readonly typesVersions?: object;
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly publishConfig?: { readonly provenance?: boolean };

@@ -1,14 +1,11 @@
-import { execFile } from "node:child_process";
 import fs from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
 import path from "node:path";
-import { isDeepStrictEqual, promisify } from "node:util";
 import { node20Packages } from "../checks/manifests.ts";
 import { readManifest } from "../checks/workspace.ts";
 import { readmeSnippets } from "../harness/readme-snippets.ts";
 import { ensureNode, root } from "../setup.mjs";
-
-const run = promisify(execFile);
+import { complaintsOf } from "./complaints.ts";
 
 /**
  * Checks the installed packages that support Node 20. It imports their subpaths and runs their READMEs on that release. For the
@@ -52,21 +49,5 @@ export async function checkOnNode20(
   count(
     "their sources use no built-in that Node 20 lacks",
     await complaintsOf(tsc, ["-p", "node-20.json"], cwd, []),
-  );
-}
-
-/** Runs a program, which must succeed and print exactly the expected lines. */
-function complaintsOf(
-  program: string,
-  args: readonly string[],
-  cwd: string,
-  expected: readonly string[],
-): Promise<string[]> {
-  return run(program, args, { cwd, env: { ...process.env, FORCE_COLOR: "0" }, timeout: 120_000 }).then(
-    ({ stdout }) =>
-      isDeepStrictEqual(stdout.split("\n").slice(0, -1), expected)
-        ? []
-        : ["expected:", ...expected, "got:", stdout],
-    (error) => [error.stdout, error.message],
   );
 }

@@ -2,7 +2,8 @@
  * Tests the packages as a user receives them. It packs each, lints the tarballs with publint and attw, and installs them in an
  * empty project. There it imports and type-checks every subpath, checks that every declared value exists at run time, and
  * type-checks programs that use everything that earlier releases declared. It also checks that every range on a sibling starts
- * at the installed version, and prints each library's dependencies. Packages that support Node 20 also run on it.
+ * at the installed version, and prints each library's dependencies. Packages that support Node 20 also run on it, and
+ * the libraries are tried with `require`, in a bundle for browsers, and on Bun and Deno, as their READMEs claim.
  *
  * `--no-build` uses the existing builds. The last line is `N passed, M failed`.
  */
@@ -21,6 +22,7 @@ import { type Manifest, readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { checkExamples } from "./examples.ts";
 import { checkOnNode20 } from "./node-20.ts";
+import { checkOtherConsumers, runtimePackages } from "./other-consumers.ts";
 
 /** Each thread of the compiler would check the shared imports again. */
 const tsc = [path.join(root, "node_modules", ".bin", "tsc"), "--singleThreaded"];
@@ -42,8 +44,8 @@ const consumerTsconfig = {
   files: ["consumer.ts"],
 };
 
-/** The module resolution modes that the packages do not support. */
-const ignored = new Set(["node10", "node16-cjs"]);
+/** The module resolution mode that the packages do not support, because it does not know that Node can `require` an ES module. */
+const ignored = new Set(["node16-cjs"]);
 
 let passed = 0;
 let failed = 0;
@@ -89,6 +91,7 @@ async function checkPackages(cwd: string): Promise<void> {
   // The demos mostly wait for elections and timers.
   await Promise.all([checkExamples(cwd, count), checkDeclarations(cwd), checkImports(file, cwd)]);
   await checkOnNode20(cwd, count);
+  await checkOtherConsumers(cwd, count);
 }
 
 function missingSchemas(cwd: string): string[] {
@@ -127,8 +130,8 @@ function rangeFlaws(packages: ReadonlyMap<string, Manifest>, cwd: string): strin
     readManifest(path.join(cwd, "node_modules", name)),
   );
   const ranges = new Map(installed.map(({ name, version }) => [name, siblingRange(version)]));
-  return installed.flatMap(({ name, dependencies = {} }) =>
-    Object.entries(dependencies)
+  return installed.flatMap(({ name, dependencies, peerDependencies }) =>
+    Object.entries({ ...dependencies, ...peerDependencies })
       .filter(([sibling, range]) => sibling.startsWith("@mon/") && range !== ranges.get(sibling))
       .map(([sibling, range]) => `${name}: expected ${sibling} ${ranges.get(sibling)}, got ${range}`),
   );
@@ -154,6 +157,7 @@ function consumer(packages: ReadonlyMap<string, Manifest>, tarballs: ReadonlyMap
     private: true,
     type: "module",
     dependencies: { ...Object.fromEntries(versions), ...Object.fromEntries(tarballs) },
+    devDependencies: runtimePackages,
   };
 }
 

@@ -20,6 +20,7 @@ const good: Manifest = {
   engines: { node: ">=22.15" },
   repository: { directory: "packages/ring" },
   files: ["dist", "src"],
+  typesVersions: { "*": { "*": ["dist/*.d.ts"] } },
   exports: {
     ".": { "@mon/source": "./src/index.ts", types: "./dist/index.d.ts", default: "./dist/index.js" },
     "./testing": {

@@ -1,4 +1,5 @@
-import { createHash } from "node:crypto";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import type { Points } from "./points.ts";
 import { encodeRecord, type RingRecord } from "./serialized-ring.ts";
 
@@ -18,5 +19,10 @@ export function fingerprintOf(record: RingRecord, points: Points): string {
     bytes.setUint32(i * POINT_BYTES, points.positions[i]!, true);
     bytes.setUint16(i * POINT_BYTES + 4, points.owners[i]!, true);
   }
-  return createHash("sha256").update(encodeRecord(record)).update(bytes).digest("hex").slice(0, 16);
+  // Browsers and edge workers have no synchronous SHA-256.
+  const hash = sha256
+    .create()
+    .update(utf8ToBytes(encodeRecord(record)))
+    .update(new Uint8Array(bytes.buffer));
+  return bytesToHex(hash.digest()).slice(0, 16);
 }
