@@ -40,6 +40,7 @@ import {
   type SeriesLimits,
   selectSeriesInTurns,
 } from "@mon/store/driver";
+import { checkArguments } from "./argument-check.ts";
 import { logChangeScript } from "./changes/change-writer.ts";
 import type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
 import { deleteSamples } from "./delete/delete-samples.ts";
@@ -115,6 +116,7 @@ export class RedisStore implements MetricStore {
 
   /** @throws {RangeError} when an option is out of range */
   constructor(deps: RedisStoreDeps) {
+    checkArguments("RedisStore", deps);
     this.#deps = deps;
     this.#options = resolveStoreOptions(deps.options);
     this.#keys = new KeySpace(this.#options.prefix);

@@ -28,6 +28,7 @@ import {
   type WriteFate,
 } from "@mon/store";
 import { MetricTally, murmur3 } from "@mon/store/driver";
+import { checkArguments } from "../argument-check.ts";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
 import { TrimCutoff } from "../delete/trim-cutoff.ts";
 import { isHostId } from "../keys/key-space.ts";
@@ -105,6 +106,7 @@ export class PlainRedisStore implements MetricStore {
 
   /** @throws {RangeError | TypeError} when an option is invalid */
   constructor(deps: PlainRedisStoreDeps) {
+    checkArguments("PlainRedisStore", deps);
     const { hashTags = true, ...common } = deps.options ?? {};
     if (typeof hashTags !== "boolean")
       throw new TypeError(`expected hashTags to be a boolean, got ${hashTags}`);

@@ -35,12 +35,13 @@ interface EncodedSeries {
  * The canonical bytes of samples (R2): fields in order, minimal varints, defaults left out, labels sorted by name,
  * samples by (name, labels), all bytewise. O(n log n).
  *
- * @throws {RangeError} when a sample has no name, a series appears twice, or a label name twice in one series; when a kind or
- *   flags are no unsigned 32-bit integer
+ * @throws {RangeError} when a sample has no name, a series appears twice, or a label name twice in one series; when a value is
+ *   no number, or a kind or flags are no unsigned 32-bit integer
  */
 export function encodeSamples(samples: readonly Sample[]): Uint8Array {
   return new SampleEncoder(samples).encode((place) => {
     const sample = samples[place]!;
+    if (typeof sample.value !== "number" && sample.nan === undefined) assertConvertible(sample);
     const { high, low } = valueBits(sample);
     assertWord("flags", sample, sample.flags);
     return { high, low, flags: sample.flags };
@@ -93,6 +94,17 @@ export class SampleEncoder {
 }
 
 /** Rejects what is not an unsigned 32-bit integer, including the undefined that a JavaScript caller may pass. */
+/** JavaScript would convert null and "" to 0. Booleans and numeric strings have an obvious number. */
+function assertConvertible({ name, value }: { readonly name: string; readonly value: unknown }): void {
+  const isNumeric =
+    typeof value === "string" && value.trim() !== "" && (value === "NaN" || !Number.isNaN(Number(value)));
+  if (isNumeric || typeof value === "boolean") return;
+  const got = value === null ? "null" : typeof value;
+  throw new RangeError(
+    `expected the value of ${name} to be a number, got ${got}: leave the sample out, or use NaN`,
+  );
+}
+
 function assertWord(field: "flags" | "kind", { name }: Series, value: number): void {
   if (value >>> 0 === value) return;
   throw new RangeError(`expected ${field} of ${name} to be an unsigned 32-bit integer, got ${value}`);
