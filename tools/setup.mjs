@@ -70,6 +70,10 @@ const systemPackages = {
     commands: ["kubectl"],
     apt: ["kubernetes-client"],
   },
+  nspawn: {
+    commands: ["systemd-nspawn"],
+    apt: ["systemd-container"],
+  },
   valkey: {
     commands: ["valkey-server"],
     apt: ["valkey-server"],

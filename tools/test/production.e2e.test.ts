@@ -26,7 +26,8 @@ scrape_configs:
   "root/alertmanager.yml": `
 route: { receiver: ops, group_by: [alertname], group_wait: 1s, group_interval: 5s }
 receivers: [{ name: ops, webhook_configs: [{ url: "http://127.0.0.1:9100/" }] }]`,
-  "etc/systemd/system/exporter.service": "Type=notify\nUser=root\nUMask=0022\nExecStart=exporter\n",
+  "etc/systemd/system/exporter.service":
+    "[Service]\nExecStart=/opt/bin/node /opt/harness/bin/exporter\n[Install]\nWantedBy=multi-user.target\n",
 };
 
 interface NotifiedAlert {
@@ -35,7 +36,7 @@ interface NotifiedAlert {
   readonly generatorURL: string;
 }
 
-const canRun = process.env.MON_TEST === "full" && (await Namespaces.isPossible());
+const canRun = process.env.MON_TEST === "full" && Machine.isPossible && (await Namespaces.isPossible());
 
 describe.runIf(canRun)("the page on production", () => {
   const network = new Namespaces(names);
@@ -49,7 +50,7 @@ describe.runIf(canRun)("the page on production", () => {
       (name) => `${network.clientAddress(name).host} ${name}.example.org ${name} mon.example.org\n`,
     );
     await writeFile(path.join(temp.path, "hosts"), ["127.0.0.1 localhost\n", ...hosts]);
-    machines = names.map((name) => new Machine(name, temp.path, network));
+    machines = names.map((name) => new Machine(name, temp.path, network.pathOf(name)));
     for (const machine of machines) {
       await machine.boot();
       for (const [file, text] of Object.entries(files))
@@ -173,6 +174,14 @@ describe.runIf(canRun)("the page on production", () => {
     expect(await valueAt(machines[0]!, "max(max_over_time(count_over_time(queue_length[30s])[1h:5s]))")).toBe(
       6,
     );
+  });
+
+  test("uninstalls a service, which resumes with its data when it is installed again", async () => {
+    const last = machines[2]!;
+    expect(await last.run("mon service uninstall broker")).toContain("kept /var/lib/mon");
+    expect(await last.run("systemctl is-active mon-broker || true")).toBe("inactive\n");
+    await last.run("mon service install broker --now");
+    await untilAllAreScraped(last);
   });
 
   test("has saved what an empty machine needs, which may also get its keys before its service", async () => {

@@ -80,6 +80,11 @@ export class Namespaces implements Network {
     return ["ip", "netns", "exec", this.#spaceOf(id), ...command];
   }
 
+  /** The file of a member's network namespace. */
+  pathOf(id: string): string {
+    return `/run/netns/${this.#spaceOf(id)}`;
+  }
+
   async cut(from: string, to: string): Promise<void> {
     if (this.#cuts.has(`${from} ${to}`)) return;
     this.#cuts.add(`${from} ${to}`);
