@@ -191,6 +191,9 @@ async function main(): Promise<void> {
   loadPromql().catch((error: unknown) => logger.error({ err: error }, "cannot load the PromQL engine"));
 }
 
+/** The time for a whole stop, unless `shutdown.drainTimeoutMs` is set. The unit, the chart and the Compose file allow 60 s. */
+const stopTimeoutMs = 55_000;
+
 /** Stops the broker gracefully on the first signal. A second signal, or the drain timeout, ends the process at once. */
 function stopOnSignal(broker: Broker, local: LocalConfig, logger: Logger): void {
   let isStopping = false;
@@ -198,12 +201,16 @@ function stopOnSignal(broker: Broker, local: LocalConfig, logger: Logger): void 
     process.on(signal, () => {
       if (isStopping) process.exit(ExitCode.broken);
       isStopping = true;
-      const { drainTimeoutMs } = local.loaded.config.shutdown;
+      const { config, settings } = local.loaded;
+      const isDefault = settings.get("shutdown.drainTimeoutMs")?.origin === "default";
+      const timeoutMs = isDefault ? stopTimeoutMs : config.shutdown.drainTimeoutMs;
       logger.info({ signal }, "stopping");
       setTimeout(() => {
-        logger.error(`could not stop within ${drainTimeoutMs} ms: the store does not answer`);
+        logger.error(
+          `could not stop within ${timeoutMs} ms; acknowledged reports are kept, and shutdown.drainTimeoutMs can allow more time`,
+        );
         process.exit(ExitCode.broken);
-      }, drainTimeoutMs).unref();
+      }, timeoutMs).unref();
       broker.stop().then(
         () => {
           logger.info("stopped");

@@ -3,14 +3,14 @@ import { service } from "./service.ts";
 import { start } from "./start.ts";
 
 const usage = `Usage: mon [start] [options of the broker]
-       mon service install <broker|agent> [options]
+       mon service <install|uninstall> <broker|agent> [options]
 
 start            run a broker, its console, and an agent that reports this machine, until Ctrl-C; the default.
                  Options are those of mon-broker, for example: mon start --http-port 8480
                  To replace Prometheus and Alertmanager, give it their files; SIGHUP then reloads them:
                    mon start --prometheus-config prometheus.yml --alertmanager-config alertmanager.yml \\
                      --set alerts.starterHostRules=false
-service install  install a broker or an agent as a systemd service
+service          install a broker or an agent as a systemd service, or uninstall it
 `;
 
 async function main([command, ...args]: readonly string[]): Promise<number> {

@@ -1,4 +1,3 @@
-import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -11,7 +10,9 @@ import {
   unitFileOf,
 } from "@mon/runtime/internal/service-files";
 import { isCheckout } from "./programs.ts";
+import { run } from "./run-command.ts";
 import { type Setting, serviceOptions, settingOf, withSetting } from "./service-options.ts";
+import { uninstall, uninstallUsage } from "./service-uninstall.ts";
 
 const usage = `Usage: mon service install <broker|agent> [options]
 
@@ -24,7 +25,8 @@ These options are saved in the settings file, so a later installation keeps them
 broker  --prometheus-config <file>  --alertmanager-config <file>  --backup-dir <folder>
 agent   --prometheus-config <file>  --scrape-group <name>  --broker <urls>  --ca <file>  --token-file <file>
         --host-id <id>  --rename-localhost
-`;
+
+${uninstallUsage}`;
 
 /** Matches paths in home directories, which a service cannot read. */
 const protectedHome = /^\/(?:home|root)\//;
@@ -40,6 +42,7 @@ interface Installation {
 
 /** `mon service`. @returns the exit code */
 export function service(args: readonly string[]): number {
+  if (args[0] === "uninstall") return uninstall(args.slice(1));
   let installation: Installation | undefined;
   try {
     installation = parseInstallation(args);
@@ -158,11 +161,6 @@ function ensureAccess(user: string, { kind, value }: Setting): void {
   if (kind !== "folder") return;
   if (!existsSync(value)) run(["install", "-d", "-o", user, "-g", user, "-m", "700", value]);
   run([...test, "-w", value], `the user ${user} cannot write to ${value}: run chown ${user} ${value}`);
-}
-
-function run(command: readonly string[], failure = `${command.join(" ")} failed`): void {
-  const { status, error } = spawnSync(command[0]!, command.slice(1), { stdio: "inherit" });
-  if (status !== 0) throw error ?? new Error(failure);
 }
 
 function write(file: string, text: string): void {

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -16,6 +17,7 @@ import { Argument, type Command } from "commander";
 import { fileAt } from "../backup-location.ts";
 import { connectBroker } from "../broker.ts";
 import { brokerFile, ownHosts } from "../broker-files.ts";
+import { certifiedHostsIn } from "../certificate-names.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples, gather } from "../help.ts";
@@ -109,6 +111,8 @@ async function init(options: BrokerOptions, nowMs: number): Promise<View> {
   return { ...view, notes: [...view.notes, keep] };
 }
 
+const replaceHostsHelp = "drop the names of the existing certificate that --host does not give";
+
 function addIssue(tls: Command, choose: Choose): void {
   tls
     .command("issue")
@@ -123,7 +127,8 @@ function addIssue(tls: Command, choose: Choose): void {
     .option("--ca-dir <directory>", "where ca.pem and ca.key are", ".")
     .option("--out <directory>", "where to write <role>.pem and <role>.key", ".")
     .option("--ttl <duration>", "how long it is valid", "365d")
-    .option("--force", "replace existing files")
+    .option("--force", "replace existing files; a broker's certificate keeps its names")
+    .option("--replace-hosts", replaceHostsHelp)
     .addHelpText(
       "after",
       examples(
@@ -141,13 +146,28 @@ interface IssueOptions {
   readonly caDir: string;
   readonly out: string;
   readonly ttl: string;
+  readonly replaceHosts?: boolean;
   readonly force?: boolean;
 }
 
 async function issue(role: string, name: string, options: IssueOptions, nowMs: number): Promise<View> {
-  const hosts = role === "broker" ? [...(options.host ?? [hostname()]), ...ownHosts] : (options.host ?? []);
-  if (role !== "broker" && hosts.length > 0)
+  if (role !== "broker" && options.host !== undefined)
     throw new MonctlError("MONCTL_USAGE", `--host is for brokers only, not for the role ${role}`);
+  const names = role === "broker" ? await renewedHosts(options.out, name, options) : undefined;
+  const hosts = names === undefined ? [] : [...names.hosts, ...ownHosts];
+  if (existsSync(join(options.caDir, "ca.pem")) && !existsSync(join(options.caDir, "ca.key"))) {
+    const renewal = `run monctl token join ${name}, and then here the monctl tls join that it prints, with --out ${shellWord(options.out)} --force`;
+    throw new MonctlError(
+      "MONCTL_USAGE",
+      `${options.caDir} has no ca.key, which only the first broker gets`,
+      {
+        hint:
+          role === "broker"
+            ? renewal
+            : "run this command where ca.key is, or give its directory with --ca-dir",
+      },
+    );
+  }
   const [certificate, key] = await Promise.all([
     readTextFile("--ca-dir", join(options.caDir, "ca.pem")),
     readTextFile("--ca-dir", join(options.caDir, "ca.key")),
@@ -156,7 +176,21 @@ async function issue(role: string, name: string, options: IssueOptions, nowMs: n
   const validityMs = parseDuration(options.ttl, "--ttl");
   const files = certified(authority, role, { ...roles[role]!, name, hosts, nowMs, validityMs });
   const result = await save(options.out, files, options.force ?? false);
-  return filesView(options.out, result, []);
+  return filesView(options.out, { ...result, notes: [...result.notes, ...(names?.notes ?? [])] }, []);
+}
+
+/** Returns the names for a broker's certificate: the given ones, followed by those of the certificate that it replaces. */
+async function renewedHosts(
+  directory: string,
+  nodeId: string,
+  { host: given, replaceHosts }: { readonly host?: readonly string[]; readonly replaceHosts?: boolean },
+): Promise<{ readonly hosts: string[]; readonly notes: string[] }> {
+  const others = (await certifiedHostsIn(directory, nodeId)).filter((name) => !given?.includes(name));
+  const hosts = [...(given ?? []), ...(replaceHosts ? [] : others)];
+  const note = replaceHosts
+    ? `dropped from the certificate: ${others.join(", ")}`
+    : `kept in the certificate: ${others.join(", ")}; --replace-hosts drops names`;
+  return { hosts: hosts.length > 0 ? hosts : [hostname()], notes: others.length > 0 ? [note] : [] };
 }
 
 function addJoin(tls: Command, choose: Choose): void {
@@ -167,6 +201,7 @@ function addJoin(tls: Command, choose: Choose): void {
         "starts the broker. monctl token join prints this command.",
     )
     .requiredOption("--token <token>", "the single-use join token")
+    .option("--replace-hosts", replaceHostsHelp)
     .requiredOption("--ca-hash <hash>", "SHA-256 of the authority's certificate, to verify the broker")
     .addHelpText(
       "after",
@@ -180,10 +215,12 @@ function addJoin(tls: Command, choose: Choose): void {
 }
 
 async function enroll(
-  options: BrokerOptions & { token: string; caHash: string },
+  options: BrokerOptions & { token: string; caHash: string; replaceHosts?: boolean },
   { settings, stop, now }: Context,
 ): Promise<View> {
-  const { nodeId, hosts, directory } = brokerOf(options);
+  const { nodeId, directory } = brokerOf(options);
+  const { hosts, notes } = await renewedHosts(directory, nodeId, options);
+  const isRenewal = existsSync(join(directory, "broker.pem"));
   const url = new URL(settings.brokerUrl);
   if (url.protocol !== "https:")
     throw new MonctlError("MONCTL_USAGE", `expected --broker https://…, got ${url.origin}`);
@@ -208,7 +245,10 @@ async function enroll(
       configOf(peers),
     ];
     const result = await save(directory, files, options.force ?? false);
-    return filesView(directory, result, [result.startCommand]);
+    const reload = isRenewal ? ["a broker that is running loads the new certificate by itself"] : [];
+    return filesView(directory, { ...result, notes: [...result.notes, ...notes, ...reload] }, [
+      result.startCommand,
+    ]);
   } finally {
     broker.close();
   }
@@ -367,7 +407,7 @@ async function save(directory: string, files: readonly NewFile[], mayReplace: bo
   const result = await writeFiles(directory, files, mayReplace);
   const { notes, hasBroker } = grantToServices(directory);
   const startCommand = hasBroker
-    ? "mon service install broker --now"
+    ? "systemctl enable --now mon-broker"
     : `mon-broker --config ${shellWord(join(directory, "broker.yaml"))}`;
   return { ...result, notes, startCommand };
 }

@@ -80,7 +80,8 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       drainTimeoutMs: key(duration({ min: 0, max: 10 * minute }), {
         default: 10 * second,
         restart: false,
-        description: "How long a stopping broker may take to store and acknowledge what it has received.",
+        description:
+          "How long a stopping broker may take to store and acknowledge what it has received. If it is set, it also limits the whole stop, which may otherwise take 55 s.",
       }),
     },
     agents: {
