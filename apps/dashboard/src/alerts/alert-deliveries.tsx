@@ -34,7 +34,7 @@ export function AlertDeliveries({ found, alert, route }: AlertDeliveriesProps): 
     ...route.routes.flatMap(({ integrations }) => integrations.map(({ name }) => name)),
     ...route.alertmanagers,
   ];
-  const reason = (hasAttempts: boolean): string => {
+  const reason = (hasAttempts: boolean, isComplete: boolean): string => {
     const { why } = t.deliveries;
     const notifiedAtMs = found.periods.find(
       ({ activeAtMs }) => activeAtMs === alert.activeAtMs,
@@ -49,6 +49,7 @@ export function AlertDeliveries({ found, alert, route }: AlertDeliveriesProps): 
     if (alert.silenced || wasSilenced) return why.silenced;
     if (alert.inhibited) return t.route.inhibitedDetail;
     if (isActive && route?.routes.some(({ muteReason }) => muteReason !== "")) return t.route.muted;
+    if (!isComplete || route?.missingBrokerIds.length !== 0) return why.unchecked;
     return isActive ? why.waiting : why.unknown;
   };
   return (
@@ -64,7 +65,9 @@ export function AlertDeliveries({ found, alert, route }: AlertDeliveriesProps): 
               <PartialResult warnings={missingBrokerIds.map(t.brokerMissing)} />
               <OnlyLogNotice receivers={receivers} />
               {untold.length > 0 && (
-                <Notice title={t.deliveries.noRecord(untold.join(", "))}>{reason(own.length > 0)}</Notice>
+                <Notice title={t.deliveries.noRecord(untold.join(", "))}>
+                  {reason(own.length > 0, missingBrokerIds.length === 0)}
+                </Notice>
               )}
               {own.length > 0 && <DeliveryTable deliveries={own} isOfOneAlert />}
             </>

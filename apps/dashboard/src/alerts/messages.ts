@@ -127,9 +127,10 @@ const en = {
         `All receivers that were configured then had accepted the alert by ${time}. A broker keeps the details of its last 1,000 deliveries, until it restarts.`,
       silenced: "A silence holds the notifications back.",
       waiting:
-        "The notification is waiting for further alerts of its group (alerts.groupWaitMs, alerts.groupIntervalMs), or for a rate limit.",
+        "No attempt has ended yet. The notification may be waiting for further alerts of its group (alerts.groupWaitMs, alerts.groupIntervalMs), for a rate limit, or for the receiver's response.",
+      unchecked: "The reason is not known, because the route has not loaded or a broker has not responded.",
       unknown:
-        "The alert was silenced or ended before its notification was due, or the broker has restarted since.",
+        "The reason is not known. No record exists if the alert was silenced or ended before its notification was due, or if the broker has restarted since.",
     },
     noReceiver: "No receiver is configured",
     onlyLog: "Only the broker's log receives alerts",
@@ -373,8 +374,9 @@ export const messages: Catalogue<typeof en> = {
           `当时配置的所有接收方已在 ${time} 前收到该告警。Broker 仅保留最近 1000 条通知的详情，重启后清空。`,
         silenced: "通知已被静默规则拦截。",
         waiting:
-          "通知正在等待同组的其他告警（alerts.groupWaitMs、alerts.groupIntervalMs），或受到发送频率限制。",
-        unknown: "告警曾被静默、在通知发出前已恢复，或 Broker 此后重启过。",
+          "尚无已结束的发送尝试。通知可能正在等待同组的其他告警（alerts.groupWaitMs、alerts.groupIntervalMs）、发送频率限制，或接收方的响应。",
+        unchecked: "路由尚未加载或有 Broker 未响应，因此原因未知。",
+        unknown: "原因未知。告警曾被静默、在通知发出前已恢复，或 Broker 此后重启过时，都不会有记录。",
       },
       noReceiver: "尚未配置接收方",
       onlyLog: "告警目前只写入 Broker 日志",

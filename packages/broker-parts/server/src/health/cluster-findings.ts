@@ -87,7 +87,7 @@ const refusing: Check = ({ members }) => {
   });
 };
 
-const agreement: Check = ({ isLogUsable, leaderId }) => {
+const agreement: Check = ({ isLogUsable, leaderId, members }) => {
   if (!isLogUsable)
     return about("log_unusable", "warning", [], {
       summary: "the cluster's log cannot be used; trying again",
@@ -98,8 +98,9 @@ const agreement: Check = ({ isLogUsable, leaderId }) => {
   return about("no_leader", "warning", [], {
     summary: "no leader of the cluster is known",
     meaning: "changes of the cluster wait for a majority",
-    remedy:
-      "start the brokers that are down; if a majority is lost, continue without them by running `mon-broker --recover-cluster`",
+    remedy: members.some((member) => isSilent(member) || isDown(member))
+      ? "start the brokers that are down; if a majority is lost, continue without them by running `mon-broker --recover-cluster`"
+      : "no broker is known to be down: if this lasts, see the brokers' logs",
   });
 };
 
@@ -126,12 +127,19 @@ const fewCopies: Check = ({ copies, missedHolders = [] }) => {
 };
 
 /** This yields no finding if all reports are refused, because the refusing broker already has one for that. */
-const refusedPart: Check = ({ refusedShare }) => {
+const refusedPart: Check = ({ refusedShare, members }) => {
   if (refusedShare === 0 || refusedShare === 1) return undefined;
   return about("reports_refused", "critical", [], {
     summary: `${shareText(refusedShare)} reports are refused`,
-    meaning: "too few brokers answer to store them",
-    remedy: "start the brokers that are down, and check the disks of the others with monctl status",
+    ...(members.some((member) => isSilent(member) || isDown(member))
+      ? {
+          meaning: "too few brokers answer to store them",
+          remedy: "start the brokers that are down, and check the disks of the others with monctl status",
+        }
+      : {
+          meaning: "too few brokers can store them",
+          remedy: "run monctl status on each broker, which says why",
+        }),
   });
 };
 

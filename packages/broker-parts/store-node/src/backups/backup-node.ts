@@ -55,6 +55,8 @@ export class BackupNode {
   readonly #deps: BackupNodeDeps;
   /** The last response of each other member. Its backups still count while it is down. */
   readonly #others = new Map<string, ScheduleState & { readonly isResponding: boolean }>();
+  /** How often in a row each member has responded that it has no schedule. */
+  readonly #unscheduledCounts = new Map<string, number>();
   readonly #following: Recurring = new Recurring(() => this.#follow(), periodMs);
   /** Until when a restore through this broker, or through any, counts as running, by the monotonic clock. */
   readonly #restoringUntil = { own: Number.NEGATIVE_INFINITY, any: Number.NEGATIVE_INFINITY };
@@ -83,6 +85,7 @@ export class BackupNode {
   }
 
   configure(schedule: BackupSchedule): void {
+    if (schedule.everyMs !== this.#schedule.everyMs) this.#unscheduledCounts.clear();
     this.#schedule = schedule;
     this.scheduled.configure(this.#ownSchedule);
   }
@@ -99,7 +102,11 @@ export class BackupNode {
 
   /** As of the members' last responses. */
   get coverage(): BackupCoverage {
-    return coverageOf([this.#own, ...this.#others.values()], this.#ring);
+    const coverage = coverageOf([this.#own, ...this.#others.values()], this.#ring);
+    // One response may precede a change of the schedule, and so may the last one of a member that no longer responds.
+    const isObserved = (id: string): boolean =>
+      id === this.#deps.brokerId || (this.#unscheduledCounts.get(id) ?? 0) >= 2;
+    return { ...coverage, unscheduled: coverage.unscheduled.filter(isObserved) };
   }
 
   /** Asks the other members. Never rejects. */
@@ -182,6 +189,8 @@ export class BackupNode {
     const { failures } = await callPeers(peers, { timeoutMs }, async (peer, { nodeId, peerId, options }) => {
       const response = await peer.getBackupSchedule({ nodeId }, options);
       this.#others.set(peerId, { ...stateOf(response.backups!), isResponding: true });
+      const count = this.#unscheduledCounts.get(peerId) ?? 0;
+      this.#unscheduledCounts.set(peerId, response.backups!.everyMs === 0n ? count + 1 : 0);
       const until = monotonicNow(this.#deps.clock) + response.restoringMs;
       this.#restoringUntil.any = Math.max(this.#restoringUntil.any, until);
     });
@@ -190,6 +199,7 @@ export class BackupNode {
       if (!members.includes(id)) this.#others.delete(id);
       else if (failures.some(({ peerId }) => peerId === id))
         this.#others.set(id, { ...state, isResponding: false });
+      if (this.#others.get(id)?.isResponding !== true) this.#unscheduledCounts.delete(id);
     }
     return failures;
   }
