@@ -19,7 +19,7 @@ export const commandGroups: Readonly<Record<string, CommandGroups>> = {
     "Check notifications": ["route", "deliveries", "send-test"],
   },
   "monctl cluster": {
-    "See brokers": ["members", "restart-needed"],
+    "See brokers": ["load", "members", "restart-needed"],
     "Remove and replace brokers": ["leave", "remove", "replace", "readmit"],
     "Back up and restore": ["backup", "restore"],
   },

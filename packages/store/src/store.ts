@@ -350,6 +350,8 @@ export interface VerifyResult {
 export interface StoreStats {
   readonly hosts: number;
   readonly series: number;
+  /** How many of the series have ended and left the memory; absent in a store that keeps all there. */
+  readonly retiredSeries?: number;
   /**
    * The number of active series above the hosts' limits. An import, a lowered limit, resumed series or concurrent writers can
    * cause them (R28).

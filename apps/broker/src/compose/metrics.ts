@@ -1,3 +1,4 @@
+import { addDurationHistograms } from "@mon/runtime";
 import { addCollisionMetrics, createMetrics } from "@mon/server";
 import { addRejectionMetrics, addSampleMetric, type Canary } from "@mon/server/internal";
 import type { Context } from "./context.ts";
@@ -35,6 +36,13 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
     now: () => clock.now(),
   });
   addSampleMetric(metrics, intake.counters, protocols.activity, { import: protocols.imported });
+  addDurationHistograms(
+    metrics,
+    "mon_protocol_write_duration_seconds",
+    "From the arrival of a remote write or an OTLP export to its response.",
+    () =>
+      Object.entries(protocols.activity).map(([protocol, { latency }]) => [{ protocol }, latency] as const),
+  );
   addRejectionMetrics(metrics, intake.rejected, () => clock.now());
   addCollisionMetrics(metrics, collisions);
   ages.addTo(metrics);

@@ -5,11 +5,14 @@ import {
   type RejectionDetail,
   type RejectionLog,
 } from "@mon/intake";
+import { RollingLatency } from "@mon/runtime";
 
 /** The connection of a protocol other than mon's own to the intake. */
 export interface ProtocolWrites {
   /** Counts what this protocol has submitted. */
   readonly counters: IntakeCounters;
+  /** The durations of its requests. */
+  readonly latency: RollingLatency;
   readonly submit: ProtocolIntake["submit"];
   readonly slots?: ProtocolIntake["slots"] | undefined;
   readonly submitTables: ProtocolIntake["submitTables"];
@@ -27,6 +30,7 @@ export function createProtocolWrites(
   const { slots, submitTables, submitHistograms } = intake;
   return {
     counters,
+    latency: new RollingLatency(),
     submit: (reports, mayReportFor, _counters, sender) =>
       intake.submit(reports, mayReportFor, counters, sender),
     slots: slots && {
@@ -41,5 +45,20 @@ export function createProtocolWrites(
       submitHistograms &&
       ((series, mayReportFor, _counters, sender) => submitHistograms(series, mayReportFor, counters, sender)),
     rejected: (cause, count, detail = { message: "" }) => log.record(cause, count, { ...detail, protocol }),
+  };
+}
+
+/** Returns a handler of requests that records how long each takes. */
+export function timed<Args extends unknown[], Result>(
+  { latency }: ProtocolWrites,
+  handle: (...args: Args) => Result,
+): (...args: Args) => Promise<Awaited<Result>> {
+  return async (...args): Promise<Awaited<Result>> => {
+    const startMs = performance.now();
+    try {
+      return await handle(...args);
+    } finally {
+      latency.record(performance.now() - startMs);
+    }
   };
 }

@@ -6,7 +6,7 @@ import { type CallerServices, MonitorHandlers, Senders } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import { composeImports } from "./imports.ts";
-import { createProtocolWrites, type ProtocolWrites } from "./protocol-writes.ts";
+import { createProtocolWrites, type ProtocolWrites, timed } from "./protocol-writes.ts";
 
 /** The protocols by which reports arrive: mon's own, Prometheus remote write, OTLP, and imports. */
 export interface Protocols {
@@ -48,17 +48,21 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     collided: (collision) => health.collisions.add(collision),
     sawInstance: (hostId) => hosts.node.watch.sawInstance(hostId),
   });
-  const otlpRoute = createMetricsRoute({ ...otlpWrites, metrics: otlp });
+  const otlpRoute = timed(activity.otlp, createMetricsRoute({ ...otlpWrites, metrics: otlp }));
+  const exportByGrpc = timed(activity.otlp, createMetricsService(otlp).export);
   const imports = composeImports(context, core);
   return {
     services: {
       monitor: createMonitorHandlers(context, core),
       imports: imports.service,
-      others: (calls) => void calls.service(MetricsService, createMetricsService(otlp)),
+      others: (calls) => void calls.service(MetricsService, { export: exportByGrpc }),
       otherLimits: { [MetricsService.typeName]: metricsServiceLimits(otlpWrites), ...imports.serviceLimits },
     },
     routes: {
-      "POST /api/v1/write": createRemoteWrite({ ...writesBy(activity.remote_write), haPairs }),
+      "POST /api/v1/write": timed(
+        activity.remote_write,
+        createRemoteWrite({ ...writesBy(activity.remote_write), haPairs }),
+      ),
       ...haPairs.routes,
       "POST /v1/metrics": otlpRoute,
       "POST /api/v1/otlp/v1/metrics": otlpRoute,

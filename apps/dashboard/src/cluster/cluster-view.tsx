@@ -1,19 +1,21 @@
 import "./cluster.css";
-import { type Finding, FindingSeverity, type RingState } from "@mon/proto";
+import type { RingState } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { HistoryChart } from "../charts/history-chart.tsx";
 import { lineStyle } from "../charts/palette.ts";
 import { useMessages } from "../i18n/language.ts";
+import { FindingNotice } from "../overview/finding-notice.tsx";
 import { useBrokerStatus } from "../shell/broker-state.tsx";
 import { messages as shellMessages } from "../shell/messages.ts";
 import { clusterFindings, clusterProblems } from "../shell/problem-counts.ts";
 import { Badge } from "../ui/badge.tsx";
 import { Card } from "../ui/card.tsx";
 import { PageHeader } from "../ui/page-header.tsx";
-import { Loaded, Loading, Notice } from "../ui/states.tsx";
+import { Loaded, Loading } from "../ui/states.tsx";
 import { HandOver } from "./hand-over.tsx";
 import { KeyOwnerForm } from "./key-owner-form.tsx";
+import { Load } from "./load.tsx";
 import { Members } from "./members.tsx";
 import { type ClusterMessages, messages } from "./messages.ts";
 import { RaftFacts } from "./raft-facts.tsx";
@@ -23,6 +25,7 @@ import { RingPlans } from "./ring-plans.tsx";
 import { Scaling } from "./scaling.tsx";
 import { SingleBroker } from "./single-broker.tsx";
 import { type ClusterState, useCluster } from "./use-cluster.ts";
+import { aloneLayout, layoutFromAnswer } from "./use-load.ts";
 
 /** The view at `#/cluster`. */
 export function ClusterView(): VNode {
@@ -48,25 +51,14 @@ export function ClusterView(): VNode {
       {status === null ? (
         <Loading />
       ) : status.clusterId === "" ? (
-        <SingleBroker status={status} />
+        <>
+          <Load layout={aloneLayout(status.brokerId)} />
+          <SingleBroker status={status} />
+        </>
       ) : (
         <Loaded query={cluster}>{(state) => <Cluster state={state} />}</Loaded>
       )}
     </>
-  );
-}
-
-function FindingNotice({ finding: { severity, summary, meaning, remedy } }: { finding: Finding }): VNode {
-  const tone =
-    severity === FindingSeverity.CRITICAL
-      ? "bad"
-      : severity === FindingSeverity.WARNING
-        ? "warning"
-        : "neutral";
-  return (
-    <Notice tone={tone} title={summary}>
-      {[meaning, remedy].filter(Boolean).join("; ")}
-    </Notice>
   );
 }
 
@@ -82,6 +74,7 @@ function Cluster({ state }: { state: ClusterState }): VNode {
   const hasRing = ring !== null && ring.size > 0;
   return (
     <>
+      <Load layout={layoutFromAnswer(state)} />
       <Members answer={state} colours={colours} />
       <div class="cluster-columns">
         <div class="ui-stack">

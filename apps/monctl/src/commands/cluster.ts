@@ -1,5 +1,6 @@
 import { type ClusterMember, type ListMembersResponse, MemberState, PeerHealth } from "@mon/proto";
 import type { Command } from "commander";
+import { withLoad } from "../cluster-load.ts";
 import { type Choose, type Context, commonFormats, showOnce, showRepeatedly } from "../context.ts";
 import { examples, watchOption } from "../help.ts";
 import { enumWord, jsonInteger } from "../json.ts";
@@ -36,27 +37,39 @@ export function addCluster(program: Command, choose: Choose): void {
   addClusterRestore(cluster, choose);
 }
 
+/** Adds `load`, which is the default, and `members`, which lists nothing else. */
 function addMembers(cluster: Command, choose: Choose): void {
-  cluster
-    .command("members", { isDefault: true })
+  const load = cluster
+    .command("load", { isDefault: true })
+    .summary("the load, the headroom and the members")
+    .description(
+      "Shows each broker's load in the last few minutes, what the others would use if the busiest one died, what the loss of each machine would cost, and the members. The console has the history.",
+    )
+    .addHelpText("after", examples("monctl cluster", "monctl cluster load --json | jq .headroom"));
+  const members = cluster
+    .command("members")
     .summary("the brokers of the cluster")
     .description(
       "Lists the members: state, health as the queried broker sees it, version, zone, weight and addresses.",
     )
-    .option("--stale", "show the queried broker's local view, which needs no quorum")
-    .addOption(watchOption())
-    .addHelpText("after", examples("monctl cluster members", "monctl cluster members --watch=5s"))
-    .action((options: { stale?: boolean; watch?: string }) =>
-      choose(commonFormats, (context) => {
-        const fetch = async (): Promise<View> => {
-          const { admin, call } = await context.broker();
-          return membersView(await admin.listMembers({ stale: options.stale ?? false }, call), context.now());
-        };
-        return options.watch === undefined
-          ? showOnce(context, fetch)
-          : showRepeatedly(context, options.watch, fetch);
-      }),
-    );
+    .addHelpText("after", examples("monctl cluster members", "monctl cluster members --watch=5s"));
+  for (const command of [load, members])
+    command
+      .option("--stale", "show the queried broker's local view, which needs no quorum")
+      .addOption(watchOption())
+      .action((options: { stale?: boolean; watch?: string }) =>
+        choose(commonFormats, (context) => {
+          const fetch = async (): Promise<View> => {
+            const broker = await context.broker();
+            const listed = await broker.admin.listMembers({ stale: options.stale ?? false }, broker.call);
+            const view = membersView(listed, context.now());
+            return command === load ? await withLoad(view, broker, listed, context.now()) : view;
+          };
+          return options.watch === undefined
+            ? showOnce(context, fetch)
+            : showRepeatedly(context, options.watch, fetch);
+        }),
+      );
 }
 
 function addLeave(cluster: Command, choose: Choose): void {

@@ -3,16 +3,18 @@ import { type Command, Option } from "commander";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples } from "../help.ts";
+import { parseInstant } from "../instant.ts";
 import { selectedMetrics, withSuggestions } from "../metric-suggestions.ts";
 import type { Style } from "../output.ts";
 import { forecastDocument, forecastText } from "../retention-view.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
+import { formatInstant } from "../time.ts";
 import { formatBytes, formatNumber } from "../units.ts";
 import type { View } from "../view.ts";
 
 const orders = { series: UsageOrder.SERIES, rate: UsageOrder.RATE, bytes: UsageOrder.BYTES } as const;
-const dimensions = ["metric", "label", "host"] as const;
+const dimensions = ["metric", "label", "host", "job"] as const;
 
 type Dimension = (typeof dimensions)[number];
 
@@ -20,6 +22,8 @@ interface UsageOptions {
   by?: Dimension;
   sort: keyof typeof orders;
   limit: string;
+  since?: string;
+  until?: string;
 }
 
 const limitMax = 10_000;
@@ -30,10 +34,10 @@ const timeoutMsMin = 120_000;
 export function addUsage(program: Command, choose: Choose): void {
   program
     .command("usage")
-    .summary("which metrics, labels and hosts take the space")
+    .summary("which metrics, labels, hosts and jobs take the space")
     .description(
-      "Shows series, samples a second and estimated bytes by metric, label and host, and which have grown most: the last 24 hours " +
-        "are compared with the 24 hours before. Copies on several brokers count once. It also forecasts the space that each retention rule will need.",
+      "Shows series, samples a second and estimated bytes by metric, label, host and job, and which have grown most: the last 24 hours " +
+        "are compared with the 24 hours before, unless you give --since. Copies on several brokers count once. It also forecasts the space that each retention rule will need.",
     )
     .argument("[selector]", 'only series like these: name{label="value"}')
     .addOption(new Option("--by <what>", "only this list").choices(dimensions))
@@ -41,12 +45,15 @@ export function addUsage(program: Command, choose: Choose): void {
       new Option("--sort <figure>", "the order of the lists").choices(Object.keys(orders)).default("series"),
     )
     .option("--limit <n>", "rows in each list", "10")
+    .option("--since <time>", "show what has grown since this time, such as 8h or 2026-01-31T23:00")
+    .option("--until <time>", "with --since: the later time (default: now)")
     .addHelpText(
       "after",
       examples(
         "monctl usage",
         "monctl usage --by metric --sort bytes --limit 30",
         "monctl usage http_requests_total --by label",
+        "monctl usage --by job --since 12h --until 6h",
         "monctl usage --json | jq .grown.metrics",
       ),
     )
@@ -61,17 +68,46 @@ async function fetchUsage(context: Context, selector: string, options: UsageOpti
   const limit = Number(options.limit);
   if (!/^\d+$/.test(options.limit) || limit < 1 || limit > limitMax)
     throw new MonctlError("MONCTL_USAGE", `expected --limit from 1 to ${limitMax}, got "${options.limit}"`);
+  const times = timesOf(context, options);
   const broker = await context.broker();
   const timeoutMs = Math.max(context.settings.timeoutMs, timeoutMsMin);
   const answer = await broker.usage.getUsage(
-    { selector, limit, order: orders[options.sort] },
+    {
+      selector,
+      limit,
+      order: orders[options.sort],
+      beforeMs: BigInt(times?.[0] ?? 0),
+      afterMs: BigInt(times?.[1] ?? 0),
+    },
     { ...broker.call, timeoutMs },
   );
-  const view = usageView(answer, options.by === undefined ? dimensions : [options.by]);
+  if (
+    (times !== undefined && answer.compared === undefined) ||
+    (options.by === "job" && answer.jobs === undefined)
+  )
+    throw new MonctlError("MONCTL_FAILURE", "--since and --by job need a broker of 0.5 or newer");
+  const all = dimensions.filter((by) => by !== "job" || answer.jobs !== undefined);
+  const view = usageView(answer, options.by === undefined ? all : [options.by], times);
   return await withSuggestions(context, selectedMetrics([selector]), view);
 }
 
-function usageView(answer: GetUsageResponse, shown: readonly Dimension[]): View {
+type Times = readonly [beforeMs: number, afterMs: number];
+
+function timesOf({ now, output }: Context, { since, until }: UsageOptions): Times | undefined {
+  if (since === undefined && until !== undefined)
+    throw new MonctlError("MONCTL_USAGE", "--until needs --since");
+  if (since === undefined) return undefined;
+  const parse = (text: string, field: string): number =>
+    Math.round(parseInstant(text, now(), field, (note) => output.note(note)));
+  const times = [parse(since, "--since"), parse(until ?? "now", "--until")] as const;
+  if (times[0] < times[1]) return times;
+  throw new MonctlError(
+    "MONCTL_USAGE",
+    `expected --since before --until, got ${times.map(formatInstant).join(" and ")}`,
+  );
+}
+
+function usageView(answer: GetUsageResponse, shown: readonly Dimension[], times: Times | undefined): View {
   const { total, missing } = answer;
   const lists = shown.map((by) => ({ by, largest: [], grown: [], count: 0, ...answer[`${by}s`] }));
   const documentOf = (list: "largest" | "grown") =>
@@ -82,6 +118,14 @@ function usageView(answer: GetUsageResponse, shown: readonly Dimension[]): View 
       total: { ...usageDocument(total), name: undefined },
       ...documentOf("largest"),
       grown: documentOf("grown"),
+      ...(times && {
+        compared: {
+          sinceMs: times[0],
+          untilMs: times[1],
+          seriesBefore: answer.compared?.yesterday,
+          seriesAfter: answer.compared?.today,
+        },
+      }),
       forecast: forecastDocument(answer),
       bytesAreEstimated: true,
       partial: missing.length > 0,
@@ -99,7 +143,7 @@ function usageView(answer: GetUsageResponse, shown: readonly Dimension[]): View 
         : [
             summaryText(answer),
             ...lists.map(({ by, largest }) => largestTable(by, largest, options)),
-            grownText(answer, lists, options),
+            grownText(answer, lists, options, times),
             shown.length > 1 ? forecastText(answer, options) : "",
           ]
             .filter((part) => part !== "")
@@ -144,7 +188,7 @@ function largestTable(by: Dimension, rows: readonly Usage[], { headers, style }:
   return formatTable(
     [{ title: by.toUpperCase() }, ...figures.map((title) => ({ title, align: "right" as const }))],
     rows.map(({ name, series, values, samplesPerSecond, bytes }) => [
-      printable(name),
+      printable(name) || "(none)",
       ...(by === "label" ? [String(values?.stored)] : []),
       String(series?.stored),
       formatNumber(samplesPerSecond),
@@ -155,27 +199,38 @@ function largestTable(by: Dimension, rows: readonly Usage[], { headers, style }:
 }
 
 function grownText(
-  { total }: GetUsageResponse,
+  { total, compared }: GetUsageResponse,
   lists: readonly { readonly by: Dimension; readonly grown: readonly Usage[] }[],
   { headers, style }: TableOptions,
+  times: Times | undefined,
 ): string {
   const rows = lists.flatMap(({ by, grown }) =>
     grown.map(({ name, series, values }) => {
       const count = values ?? series;
       const change = `+${growthOf(count)} ${by === "label" ? "values" : "series"}`;
-      return [`${by} ${printable(name)}`, String(count?.yesterday), String(count?.today), change];
+      return [`${by} ${printable(name) || "(none)"}`, String(count?.yesterday), String(count?.today), change];
     }),
   );
-  if (rows.length === 0) return "Nothing has grown since yesterday.\n";
-  if (total?.series?.yesterday === 0) return "All of these series are new since yesterday.\n";
-  return formatTable(
-    [
-      { title: "GROWN SINCE YESTERDAY" },
-      { title: "YESTERDAY", align: "right" },
-      { title: "TODAY", align: "right" },
-      { title: "GROWTH" },
-    ],
-    rows,
-    { headers, styleHeader: (line) => style("dim", line) },
+  const [before, after] = times?.map(formatInstant) ?? [];
+  const totals =
+    times === undefined
+      ? ""
+      : `${compared?.yesterday} series were being written at ${before}, and ${compared?.today} at ${after}.\n`;
+  if (rows.length === 0)
+    return times === undefined ? "Nothing has grown since yesterday.\n" : `${totals}Nothing has grown.\n`;
+  if (times === undefined && total?.series?.yesterday === 0)
+    return "All of these series are new since yesterday.\n";
+  return (
+    totals +
+    formatTable(
+      [
+        { title: times === undefined ? "GROWN SINCE YESTERDAY" : "GROWN" },
+        { title: times === undefined ? "YESTERDAY" : "BEFORE", align: "right" },
+        { title: times === undefined ? "TODAY" : "AFTER", align: "right" },
+        { title: "GROWTH" },
+      ],
+      rows,
+      { headers, styleHeader: (line) => style("dim", line) },
+    )
   );
 }

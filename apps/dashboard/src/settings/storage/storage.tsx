@@ -8,6 +8,8 @@ import { useFormat } from "../../i18n/use-format.ts";
 import { useBrokerStatus } from "../../shell/broker-state.tsx";
 import { pathOf } from "../../shell/route.ts";
 import { useRoute } from "../../shell/router.ts";
+import type { Interval } from "../../time/time-range.ts";
+import { useTimeRange } from "../../time/use-time-range.ts";
 import { Button, ButtonLink } from "../../ui/button.tsx";
 import { Card } from "../../ui/card.tsx";
 import { TextField } from "../../ui/fields.tsx";
@@ -27,7 +29,7 @@ const ROWS = { first: 15, all: 200, grown: 10 } as const;
 /** The broker reads all of its indexes for each request. */
 const INTERVAL_MS = 60_000;
 
-/** What fills the storage, and what has grown. The URL has the grouping (`by`), the filter (`match`) and the order (`sort`). */
+/** What fills the storage, and what has grown. The URL has the grouping (`by`), the filter (`match`) the order (`sort`) and what is compared (`compare`). */
 export function Storage(): VNode {
   const t = useMessages(messages);
   const { params, setParams } = useRoute();
@@ -38,9 +40,21 @@ export function Storage(): VNode {
   const sort = SORTS.find((each) => each === params.get("sort")) ?? "bytes";
   const selector = params.get("match") ?? "";
   const request = { selector: selector.trim(), limit, order: ORDERS[sort] };
+  const time = useTimeRange();
+  const comparesRange = params.get("compare") === "range";
   const query = useQuery(
-    JSON.stringify(request),
-    (signal) => client.getUsage(request, { signal, timeoutMs: INTERVAL_MS }),
+    JSON.stringify([request, comparesRange && time.key]),
+    async (signal) => {
+      const interval = comparesRange ? time.interval() : undefined;
+      const times = interval && {
+        beforeMs: BigInt(Math.floor(interval.startMs)),
+        afterMs: BigInt(Math.floor(interval.endMs)),
+      };
+      return {
+        usage: await client.getUsage({ ...request, ...times }, { signal, timeoutMs: INTERVAL_MS }),
+        interval,
+      };
+    },
     {
       intervalMs: INTERVAL_MS,
       keepsPrevious: true,
@@ -72,7 +86,7 @@ export function Storage(): VNode {
         )}
       </div>
       <Loaded query={query}>
-        {(usage) => (
+        {({ usage, interval }) => (
           <>
             <PartialResult warnings={usage.missing} />
             <Forecast usage={usage} />
@@ -81,7 +95,7 @@ export function Storage(): VNode {
                 {...{ usage, dimension, selector, sort }}
                 onMore={limit === ROWS.first ? () => setLimit(ROWS.all) : undefined}
               />
-              <Grown {...{ usage, dimension, selector }} />
+              <Grown {...{ usage, dimension, selector, interval }} />
             </div>
           </>
         )}
@@ -141,7 +155,7 @@ function Largest({
       cell: ({ samplesPerSecond }) => format.value(samplesPerSecond),
     },
   ];
-  if (!isByLabel)
+  if (dimension === "metrics" || dimension === "hosts")
     columns.push({
       id: "open",
       title: t.actions,
@@ -177,7 +191,13 @@ function Largest({
   );
 }
 
-function Grown({ usage, dimension, selector }: RankingProps): VNode {
+function Grown({
+  usage,
+  dimension,
+  selector,
+  interval,
+}: RankingProps & { interval: Interval | undefined }): VNode {
+  const { params, setParams } = useRoute();
   const t = useMessages(messages);
   const format = useFormat();
   const countsOf = ({ series, values = series }: Usage) => values ?? { today: 0, yesterday: 0 };
@@ -191,8 +211,23 @@ function Grown({ usage, dimension, selector }: RankingProps): VNode {
       cell: (row) => `+${format.count(countsOf(row).today - countsOf(row).yesterday)}`,
     },
   ];
+  const description =
+    interval === undefined
+      ? t.grownHelp[dimension === "labels" ? "values" : "series"]
+      : t.compared(format.dateTime(interval.startMs), format.dateTime(interval.endMs));
+  const choice = (
+    <Segmented
+      label={t.compare}
+      value={params.get("compare") === "range" ? "range" : "days"}
+      options={[
+        { value: "days", label: t.compareDays },
+        { value: "range", label: t.compareRange },
+      ]}
+      onValue={(value) => setParams({ compare: value === "range" ? value : null })}
+    />
+  );
   return (
-    <Card title={t.grown} description={t.grownHelp[dimension === "labels" ? "values" : "series"]} isFlush>
+    <Card title={t.grown} description={description} actions={choice} isFlush>
       <Table
         label={t.grown}
         columns={columns}
@@ -207,8 +242,8 @@ function Grown({ usage, dimension, selector }: RankingProps): VNode {
 function useNameColumn(dimension: Dimension, selector: string): Column<Usage> {
   const t = useMessages(messages);
   const cell = ({ name }: Usage): VNode | string =>
-    name === RULES_HOST ? (
-      name
+    name === RULES_HOST || name === "" ? (
+      name || t.noJob
     ) : (
       <Link
         class="settings-name"

@@ -3,12 +3,12 @@ import type { ComponentChildren, VNode } from "preact";
 import { useRpc } from "../../api/use-rpc.ts";
 import { useMessages } from "../../i18n/language.ts";
 import { useFormat } from "../../i18n/use-format.ts";
+import { FindingNotice } from "../../overview/finding-notice.tsx";
 import { usePermissions } from "../../shell/permissions.ts";
 import { Age } from "../../time/time.tsx";
 import { ButtonLink } from "../../ui/button.tsx";
 import { Card, Properties } from "../../ui/card.tsx";
 import { Meter } from "../../ui/meter.tsx";
-import { Notice } from "../../ui/states.tsx";
 import { messages } from "./messages.ts";
 
 /** The size and the retention of the responding broker's store, and the space that is left for it. */
@@ -72,10 +72,8 @@ export function StoreSummary({
       <div class="ui-stack">
         {findings
           .filter(({ kind }) => kind === "retention_pending" || kind.startsWith("backup_"))
-          .map(({ summary, meaning, remedy }) => (
-            <Notice key={summary} tone="warning" title={summary}>
-              {[meaning, remedy].filter(Boolean).join("; ")}
-            </Notice>
+          .map((finding) => (
+            <FindingNotice key={finding.summary} finding={finding} isWarning />
           ))}
         <Properties items={items} />
       </div>

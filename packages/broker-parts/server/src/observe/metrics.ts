@@ -144,6 +144,11 @@ export function createMetrics(sources: MetricSources): Registry {
   stored("mon_store_hosts", "Hosts that the store has data of.", (stats) => stats.hosts);
   stored("mon_store_series", "Series in the store's catalogue.", (stats) => stats.series);
   stored(
+    "mon_store_live_series",
+    "Series that are being written, or have ended lately. In Redis, all series.",
+    (stats) => stats.series - (stats.retiredSeries ?? 0),
+  );
+  stored(
     "mon_store_series_over_limit",
     "Series that hosts have beyond their limit.",
     (stats) => stats.seriesOverLimit,

@@ -9,6 +9,7 @@ import type { HostUsage, UsageSelector } from "@mon/store";
 import { callError } from "../prometheus-api/long-call.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import { type ForecastRules, RetentionForecast } from "./retention-forecast.ts";
+import { usageAt } from "./usage-comparison.ts";
 import { UsageReport } from "./usage-report.ts";
 
 /** The stores that hold the data. */
@@ -27,15 +28,21 @@ const seriesPerTurn = 5_000;
 
 /** Answers `UsageService.GetUsage`. */
 export async function getUsage(
-  deps: Pick<QueryDeps, "limiter" | "timeoutMs" | "clock" | "draining" | "samplesMax" | "runner">,
+  deps: Pick<QueryDeps, "limiter" | "timeoutMs" | "clock" | "draining" | "samplesMax" | "runner" | "source">,
   stores: UsageStores,
-  { selector, limit, order }: GetUsageRequest,
+  { selector, limit, order, beforeMs, afterMs }: GetUsageRequest,
   gone: AbortSignal,
   caller?: Caller,
 ): Promise<MessageInitShape<typeof GetUsageResponseSchema>> {
   const { timeoutMs } = deps;
   if (limit > limits.max)
     throw new ConnectError(`expected a limit of at most ${limits.max}, got ${limit}`, Code.InvalidArgument);
+  const later = Number(afterMs) || Math.round(deps.clock.now());
+  if (Number(beforeMs) >= later || (beforeMs === 0n && afterMs !== 0n))
+    throw new ConnectError(
+      `expected before_ms to be set and earlier than ${later}, got ${beforeMs}`,
+      Code.InvalidArgument,
+    );
   using query = runnerOf(deps).begin({ api: "GetUsage", text: selector, caller, signal: gone, timeoutMs });
   try {
     // The branches of one selector have no series in common.
@@ -45,19 +52,35 @@ export async function getUsage(
       const report = new UsageReport(stores.retention && new RetentionForecast(stores.retention));
       const missing = new Set<string>();
       let added = 0;
-      for (const { matchers } of branches) {
-        for await (const copies of byHost(stores.usage({ matchers, atMs, signal }))) {
+      const count = async (
+        into: UsageReport,
+        lists: readonly AsyncIterable<HostUsage>[],
+        copiesMax: number,
+      ): Promise<void> => {
+        for await (const copies of byHost(lists)) {
           for (const reason of copies.flatMap((copy) => copy.missing))
             if (missing.size < limits.reasons) missing.add(reason);
-          report.addHost(copies, stores.copies);
+          into.addHost(copies, copiesMax);
           added += copies[0]!.series.length;
           if (added < seriesPerTurn) continue;
           added = 0;
           await nextQueryTurn(signal);
           signal.throwIfAborted();
         }
+      };
+      const compared = beforeMs === 0n ? undefined : new UsageReport(undefined);
+      for (const { matchers } of branches) {
+        await count(report, stores.usage({ matchers, atMs, signal }), stores.copies);
+        if (compared === undefined) continue;
+        const [view, selected] = [deps.source.view(), { matchers, signal }];
+        await count(
+          compared,
+          [usageAt(view, selected, Number(beforeMs), "before"), usageAt(view, selected, later, "after")],
+          1,
+        );
+        for (const reason of view.missing) if (missing.size < limits.reasons) missing.add(reason);
       }
-      return Object.assign(report.finish(order, limit || limits.default), {
+      return Object.assign(report.finish(order, limit || limits.default, compared), {
         missing: [...missing],
         copies: stores.copies,
       });

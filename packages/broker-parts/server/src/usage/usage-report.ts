@@ -41,11 +41,12 @@ const rulesHost = "(rules)";
 /** Bit flags for when a label value was seen. */
 const seen = { stored: 1, today: 2, yesterday: 4 } as const;
 
-/** Adds up the usage of series by metric, label and host. It holds one entry for each distinct label value. */
+/** Adds up the usage of series by metric, label, host and job. It holds one entry for each distinct label value. */
 export class UsageReport {
   readonly #total = emptyRow("");
   readonly #metrics = new Map<string, Row>();
   readonly #hosts = new Map<string, Row>();
+  readonly #jobs = new Map<string, Row>();
   readonly #labels = new Map<string, { readonly row: Required<Row>; readonly values: Map<string, number> }>();
   readonly #ofRules = new Map<string, Figures>();
   readonly #forecast: RetentionForecast | undefined;
@@ -66,26 +67,37 @@ export class UsageReport {
     else for (const figures of withoutSharedFloats(all)) this.#add(hostId, figures);
   }
 
-  /** Returns the rankings. Call it once, after all hosts are added. */
-  finish(order: UsageOrder, limit: number): MessageInitShape<typeof GetUsageResponseSchema> {
-    for (const figures of withoutSharedFloats([...this.#ofRules.values()])) this.#add(rulesHost, figures);
+  /** Returns the rankings. Call it once, after all hosts are added. @param compared - its growth replaces this one's */
+  finish(
+    order: UsageOrder,
+    limit: number,
+    compared?: UsageReport,
+  ): MessageInitShape<typeof GetUsageResponseSchema> {
+    for (const report of compared === undefined ? [this] : [this, compared])
+      for (const figures of withoutSharedFloats([...report.#ofRules.values()]))
+        report.#add(rulesHost, figures);
     const sizeOf = (row: Row): number =>
       order === UsageOrder.BYTES
         ? row.bytes
         : order === UsageOrder.RATE
           ? row.samplesPerSecond
           : (row.values ?? row.series).stored;
-    const rankingOf = (rows: readonly Row[]) => ({
-      largest: largestOf(rows, limit, sizeOf),
-      grown: largestOf(rows, limit, growthOf).filter((row) => growthOf(row) > 0),
-      count: rows.length,
-    });
+    const rankingOf = (rowsOf: (report: UsageReport) => Iterable<Row>) => {
+      const rows = [...rowsOf(this)];
+      return {
+        largest: largestOf(rows, limit, sizeOf),
+        grown: largestOf(rowsOf(compared ?? this), limit, growthOf).filter((row) => growthOf(row) > 0),
+        count: rows.length,
+      };
+    };
     return {
       total: this.#total,
       retention: this.#forecast?.rows ?? [],
-      metrics: rankingOf([...this.#metrics.values()]),
-      labels: rankingOf(Array.from(this.#labels.values(), ({ row }) => row)),
-      hosts: rankingOf([...this.#hosts.values()]),
+      metrics: rankingOf((report) => report.#metrics.values()),
+      labels: rankingOf((report) => Array.from(report.#labels.values(), ({ row }) => row)),
+      hosts: rankingOf((report) => report.#hosts.values()),
+      jobs: rankingOf((report) => report.#jobs.values()),
+      ...(compared && { compared: compared.#total.series }),
     };
   }
 
@@ -100,6 +112,7 @@ export class UsageReport {
     addTo(this.#total, figures);
     addTo(rowIn(this.#metrics, name), figures);
     addTo(rowIn(this.#hosts, hostId), figures);
+    addTo(rowIn(this.#jobs, labels.find((label) => label.name === "job")?.value ?? ""), figures);
     for (const label of labels)
       if (label.name !== "instance" || label.value !== noInstance)
         this.#addLabel(label.name, label.value, figures);

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/usage.proto.
  */
 export const file_mon_v1_usage: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvdXNhZ2UucHJvdG8SBm1vbi52MSJVCg9HZXRVc2FnZVJlcXVlc3QSEAoIc2VsZWN0b3IYASABKAkSDQoFbGltaXQYAiABKA0SIQoFb3JkZXIYAyABKA4yEi5tb24udjEuVXNhZ2VPcmRlciI+CgpVc2FnZUNvdW50Eg4KBnN0b3JlZBgBIAEoDRINCgV0b2RheRgCIAEoDRIRCgl5ZXN0ZXJkYXkYAyABKA0iiAEKBVVzYWdlEgwKBG5hbWUYASABKAkSIgoGc2VyaWVzGAIgASgLMhIubW9uLnYxLlVzYWdlQ291bnQSIgoGdmFsdWVzGAMgASgLMhIubW9uLnYxLlVzYWdlQ291bnQSGgoSc2FtcGxlc19wZXJfc2Vjb25kGAQgASgBEg0KBWJ5dGVzGAUgASgBIlsKDFVzYWdlUmFua2luZxIeCgdsYXJnZXN0GAEgAygLMg0ubW9uLnYxLlVzYWdlEhwKBWdyb3duGAIgAygLMg0ubW9uLnYxLlVzYWdlEg0KBWNvdW50GAMgASgNIpIBCg5SZXRlbnRpb25Vc2FnZRINCgVtYXRjaBgBIAEoCRINCgVob3N0cxgCIAEoCRIUCgxyZXRlbnRpb25fbXMYAyABKAESDgoGc2VyaWVzGAQgASgNEg0KBWJ5dGVzGAUgASgBEhUKDWJ5dGVzX3Blcl9kYXkYBiABKAESFgoOZm9yZWNhc3RfYnl0ZXMYByABKAEi7gEKEEdldFVzYWdlUmVzcG9uc2USHAoFdG90YWwYASABKAsyDS5tb24udjEuVXNhZ2USJQoHbWV0cmljcxgCIAEoCzIULm1vbi52MS5Vc2FnZVJhbmtpbmcSJAoGbGFiZWxzGAMgASgLMhQubW9uLnYxLlVzYWdlUmFua2luZxIjCgVob3N0cxgEIAEoCzIULm1vbi52MS5Vc2FnZVJhbmtpbmcSDwoHbWlzc2luZxgFIAMoCRIpCglyZXRlbnRpb24YBiADKAsyFi5tb24udjEuUmV0ZW50aW9uVXNhZ2USDgoGY29waWVzGAcgASgNKm4KClVzYWdlT3JkZXISGwoXVVNBR0VfT1JERVJfVU5TUEVDSUZJRUQQABIWChJVU0FHRV9PUkRFUl9TRVJJRVMQARIUChBVU0FHRV9PUkRFUl9SQVRFEAISFQoRVVNBR0VfT1JERVJfQllURVMQAzJNCgxVc2FnZVNlcnZpY2USPQoIR2V0VXNhZ2USFy5tb24udjEuR2V0VXNhZ2VSZXF1ZXN0GhgubW9uLnYxLkdldFVzYWdlUmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("ChJtb24vdjEvdXNhZ2UucHJvdG8SBm1vbi52MSJ6Cg9HZXRVc2FnZVJlcXVlc3QSEAoIc2VsZWN0b3IYASABKAkSDQoFbGltaXQYAiABKA0SIQoFb3JkZXIYAyABKA4yEi5tb24udjEuVXNhZ2VPcmRlchIRCgliZWZvcmVfbXMYBCABKAMSEAoIYWZ0ZXJfbXMYBSABKAMiPgoKVXNhZ2VDb3VudBIOCgZzdG9yZWQYASABKA0SDQoFdG9kYXkYAiABKA0SEQoJeWVzdGVyZGF5GAMgASgNIogBCgVVc2FnZRIMCgRuYW1lGAEgASgJEiIKBnNlcmllcxgCIAEoCzISLm1vbi52MS5Vc2FnZUNvdW50EiIKBnZhbHVlcxgDIAEoCzISLm1vbi52MS5Vc2FnZUNvdW50EhoKEnNhbXBsZXNfcGVyX3NlY29uZBgEIAEoARINCgVieXRlcxgFIAEoASJbCgxVc2FnZVJhbmtpbmcSHgoHbGFyZ2VzdBgBIAMoCzINLm1vbi52MS5Vc2FnZRIcCgVncm93bhgCIAMoCzINLm1vbi52MS5Vc2FnZRINCgVjb3VudBgDIAEoDSKSAQoOUmV0ZW50aW9uVXNhZ2USDQoFbWF0Y2gYASABKAkSDQoFaG9zdHMYAiABKAkSFAoMcmV0ZW50aW9uX21zGAMgASgBEg4KBnNlcmllcxgEIAEoDRINCgVieXRlcxgFIAEoARIVCg1ieXRlc19wZXJfZGF5GAYgASgBEhYKDmZvcmVjYXN0X2J5dGVzGAcgASgBIrgCChBHZXRVc2FnZVJlc3BvbnNlEhwKBXRvdGFsGAEgASgLMg0ubW9uLnYxLlVzYWdlEiUKB21ldHJpY3MYAiABKAsyFC5tb24udjEuVXNhZ2VSYW5raW5nEiQKBmxhYmVscxgDIAEoCzIULm1vbi52MS5Vc2FnZVJhbmtpbmcSIwoFaG9zdHMYBCABKAsyFC5tb24udjEuVXNhZ2VSYW5raW5nEg8KB21pc3NpbmcYBSADKAkSKQoJcmV0ZW50aW9uGAYgAygLMhYubW9uLnYxLlJldGVudGlvblVzYWdlEg4KBmNvcGllcxgHIAEoDRIiCgRqb2JzGAggASgLMhQubW9uLnYxLlVzYWdlUmFua2luZxIkCghjb21wYXJlZBgJIAEoCzISLm1vbi52MS5Vc2FnZUNvdW50Km4KClVzYWdlT3JkZXISGwoXVVNBR0VfT1JERVJfVU5TUEVDSUZJRUQQABIWChJVU0FHRV9PUkRFUl9TRVJJRVMQARIUChBVU0FHRV9PUkRFUl9SQVRFEAISFQoRVVNBR0VfT1JERVJfQllURVMQAzJNCgxVc2FnZVNlcnZpY2USPQoIR2V0VXNhZ2USFy5tb24udjEuR2V0VXNhZ2VSZXF1ZXN0GhgubW9uLnYxLkdldFVzYWdlUmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * Which series to count.
@@ -38,6 +38,21 @@ export type GetUsageRequest = Message<"mon.v1.GetUsageRequest"> & {
    * @generated from field: mon.v1.UsageOrder order = 3;
    */
   order: UsageOrder;
+
+  /**
+   * The two times that the lists `grown` compare, in milliseconds since the Unix epoch. Their `yesterday` and `today` then count the
+   * series with samples in the ten minutes before each time, and they have no other figures. 0 compares today with yesterday.
+   *
+   * @generated from field: int64 before_ms = 4;
+   */
+  beforeMs: bigint;
+
+  /**
+   * The later time; 0 for now.
+   *
+   * @generated from field: int64 after_ms = 5;
+   */
+  afterMs: bigint;
 };
 
 /**
@@ -283,6 +298,20 @@ export type GetUsageResponse = Message<"mon.v1.GetUsageResponse"> & {
    * @generated from field: uint32 copies = 7;
    */
   copies: number;
+
+  /**
+   * By the value of the label `job`. Series without one have the name "".
+   *
+   * @generated from field: mon.v1.UsageRanking jobs = 8;
+   */
+  jobs?: UsageRanking | undefined;
+
+  /**
+   * The selected series at the two times of the request, as `yesterday` and `today`; absent if it has none.
+   *
+   * @generated from field: mon.v1.UsageCount compared = 9;
+   */
+  compared?: UsageCount | undefined;
 };
 
 /**

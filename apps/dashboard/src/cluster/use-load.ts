@@ -1,0 +1,64 @@
+import {
+  type BrokerFigures,
+  type ClusterLayout,
+  layoutOf,
+  type MachineLoss,
+  machineLossesOf,
+  readFigures,
+} from "@mon/hostmgr/internal-capacity";
+import { AdminService, MemberState, PeerHealth, TargetService } from "@mon/proto";
+import { evaluate } from "../api/promql.ts";
+import { type Query, useQuery } from "../api/use-query.ts";
+import { useRpc } from "../api/use-rpc.ts";
+import { usePageTools } from "../shell/page-context.ts";
+import { usePermissions } from "../shell/permissions.ts";
+import type { ClusterAnswer } from "./member-row.ts";
+
+/** Brokers record their load once a minute. */
+const INTERVAL_MS = 20_000;
+
+export function layoutFromAnswer({ members, ring, raft }: ClusterAnswer): ClusterLayout {
+  return layoutOf({
+    members: members.members
+      .filter(({ state }) => state !== MemberState.LEFT)
+      .map(({ facts, state, health }) => ({
+        facts,
+        isUp: state !== MemberState.DOWN && health <= PeerHealth.ALIVE,
+      })),
+    isStoreShared: members.isStoreShared,
+    voters: raft.voters,
+    ring: ring.ring,
+  });
+}
+
+/** Returns the layout of a standalone broker. */
+export function aloneLayout(nodeId: string): ClusterLayout {
+  return { brokers: [{ nodeId, machine: nodeId, isUp: true, isVoter: false, hasData: true }], copies: 1 };
+}
+
+/** Polls the present figures of brokers. */
+export function useFigures(nodeIds: readonly string[]): Query<BrokerFigures[]> {
+  const { connection, clock } = usePageTools();
+  return useQuery(
+    nodeIds.join(),
+    (signal) =>
+      readFigures(nodeIds, async (query) => {
+        const { series } = await evaluate(connection.transport, query, clock.now(), signal);
+        return series.map(({ labels, values }) => ({ labels, value: values[0]! }));
+      }),
+    { intervalMs: INTERVAL_MS, keepsPrevious: true },
+  );
+}
+
+export function useMachineLosses(layout: ClusterLayout): MachineLoss[] {
+  const { mayAdminister } = usePermissions();
+  const options = { intervalMs: INTERVAL_MS };
+  const targets = useRpc(
+    TargetService.method.listTargets,
+    { omitActive: true, omitDropped: true },
+    options,
+  ).data;
+  const signers = useRpc(AdminService.method.listSigners, mayAdminister ? {} : null, options).data;
+  const scrapers = targets?.missing.length === 0 ? targets.agents : undefined;
+  return machineLossesOf(layout, { nowMs: usePageTools().clock.now(), scrapers, signers });
+}

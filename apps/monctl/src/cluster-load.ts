@@ -1,0 +1,183 @@
+import { ConnectError } from "@connectrpc/connect";
+import {
+  type BrokerFigures,
+  type Headroom,
+  headroomOf,
+  type LoadFigure,
+  layoutOf,
+  type MachineLoss,
+  machineLossesOf,
+  readFigures,
+} from "@mon/hostmgr/internal-capacity";
+import { type ListMembersResponse, MemberState, PeerHealth } from "@mon/proto";
+import type { Broker } from "./broker.ts";
+import { formatTable } from "./table.ts";
+import { printable } from "./text.ts";
+import { formatBytes, formatNumber } from "./units.ts";
+import type { View } from "./view.ts";
+
+/** The members must be shown although queries are slow. */
+const timeoutMs = 5_000;
+
+const percent = (share: number): string => `${Math.round(100 * share)} %`;
+const milliseconds = (seconds: number): string =>
+  `${formatNumber(Number((1_000 * seconds).toPrecision(2)))} ms`;
+const whole = (value: number): string => String(Math.round(value));
+
+const columns: readonly (readonly [title: string, LoadFigure, text: (value: number) => string])[] = [
+  ["SAMPLES/S", "samples", whole],
+  ["WRITE P99", "writeP99", milliseconds],
+  ["QUERY P99", "queryP99", milliseconds],
+  ["CPU", "cpu", percent],
+  ["MEMORY", "memory", percent],
+  ["LIVE SERIES", "series", whole],
+  ["DISK", "disk", percent],
+  ["NETWORK", "network", (bytes) => `${formatBytes(Math.round(bytes))}/s`],
+];
+const resourceNames = { cpu: "CPU", memory: "memory", disk: "disk" } as const;
+
+/** Puts the load, the headroom and the cost of losing each machine before a view of the members. A part that fails is left unknown. */
+export async function withLoad(
+  view: View,
+  broker: Broker,
+  listed: ListMembersResponse,
+  nowMs: number,
+): Promise<View> {
+  const { admin, promql, targets } = broker;
+  const call = { ...broker.call, timeoutMs };
+  const notes = [...view.notes];
+  const members = listed.members
+    .filter(({ state }) => state !== MemberState.LEFT)
+    .map(({ facts, state, health }) => ({
+      facts,
+      isUp: state !== MemberState.DOWN && health <= PeerHealth.ALIVE,
+    }));
+  const nodeIds = members.map(({ facts }) => facts?.nodeId ?? "");
+  const evaluate: Parameters<typeof readFigures>[1] = async (query) => {
+    const samples = [];
+    for await (const { series } of promql.evaluate(
+      { query, startMs: BigInt(nowMs), endMs: BigInt(nowMs) },
+      call,
+    ))
+      for (const { labels, values } of series)
+        samples.push({
+          labels: Object.fromEntries(labels.map(({ name, value }) => [name, value])),
+          value: values[0]!,
+        });
+    return samples;
+  };
+  const unknown = (): undefined => undefined;
+  const [read, ring, raft, scrapers, signers] = await Promise.all([
+    readFigures(nodeIds, evaluate).catch((error: unknown) => {
+      notes.push(`the load is not known: ${printable(ConnectError.from(error).rawMessage)}`);
+      return undefined;
+    }),
+    admin.getRing({ stale: true }, call).catch(unknown),
+    admin.getRaftStatus({}, call).catch(unknown),
+    targets.listTargets({ omitActive: true, omitDropped: true }, call).catch(unknown),
+    // Only admins may ask, and a refusal would be an entry in the audit log.
+    broker.access
+      .getCaller({}, call)
+      .then(({ mayAdminister }) => (mayAdminister ? admin.listSigners({}, call) : undefined))
+      .catch(unknown),
+  ]);
+  const figures = nodeIds.map((nodeId, i): BrokerFigures => (members[i]!.isUp && read?.[i]) || { nodeId });
+  const layout =
+    ring &&
+    raft &&
+    layoutOf({ members, isStoreShared: listed.isStoreShared, voters: raft.voters, ring: ring.ring });
+  const headroom = layout && headroomOf(figures, layout);
+  const losses = layout
+    ? machineLossesOf(layout, {
+        nowMs,
+        scrapers: scrapers?.missing.length === 0 ? scrapers.agents : undefined,
+        signers,
+      })
+    : [];
+  return {
+    ...view,
+    notes,
+    document: {
+      ...(view.document as object),
+      load: figures,
+      headroom: headroomDocument(headroom),
+      machines: losses,
+    },
+    // Without headers, a script reads the lines of the members.
+    table: (options) => {
+      if (!options.headers) return view.table(options);
+      const format = { headers: true, styleHeader: (line: string) => options.style("dim", line) };
+      const load = formatTable(
+        [{ title: "BROKER" }, ...columns.map(([title]) => ({ title, align: "right" as const }))],
+        figures.map((row) => [
+          printable(row.nodeId),
+          ...columns.map(([, figure, text]) => (row[figure] === undefined ? "-" : text(row[figure]))),
+        ]),
+        format,
+      );
+      const costs = formatTable(
+        ["IF LOST", "COPIES LEFT", "MAJORITY", "SCRAPE TARGETS", "CA KEY"].map((title) => ({ title })),
+        losses.map(lossCells),
+        format,
+      );
+      return [load, headroomText(headroom), ...(losses.length > 0 ? [costs] : []), view.table(options)].join(
+        "\n",
+      );
+    },
+  };
+}
+
+function headroomDocument(headroom: Headroom | undefined): object | null {
+  if (headroom === undefined) return null;
+  return {
+    without: headroom.withoutId ?? null,
+    resources: headroom.resources.map(({ resource, share, days }) => ({
+      resource,
+      share,
+      isGrowing: days === undefined ? null : Number.isFinite(days),
+      days: Number.isFinite(days) ? days : null,
+    })),
+  };
+}
+
+function headroomText(headroom: Headroom | undefined): string {
+  const [first] = headroom?.resources ?? [];
+  if (headroom === undefined || first === undefined)
+    return "Headroom: not known yet. Brokers record their load once a minute.\n";
+  const shares = headroom.resources
+    .map(({ resource, share }) => `${resourceNames[resource]} ${percent(share)}`)
+    .join(", ");
+  const subject =
+    headroom.withoutId === undefined
+      ? "Headroom"
+      : `Headroom without ${printable(headroom.withoutId)}, the busiest broker`;
+  const name = resourceNames[first.resource];
+  let outlook = `At the last day's growth, ${name} runs out first, in about ${Math.ceil(first.days ?? 0)} days.`;
+  if (first.days === 0) outlook = `There is not enough ${name}.`;
+  if (first.days === Number.POSITIVE_INFINITY) outlook = "None has grown in the last day.";
+  if (first.days === undefined)
+    outlook = `The least is left of ${name}. When it runs out is not known yet, which needs a day of history.`;
+  return `${subject}: up to ${shares}.\n${outlook}\n`;
+}
+
+function lossCells({
+  machine,
+  nodeIds,
+  copiesLeft,
+  keepsMajority,
+  targets,
+  hasOnlyKey,
+}: MachineLoss): string[] {
+  const scraped =
+    targets &&
+    [targets.moved > 0 && `${targets.moved} move`, targets.unscraped > 0 && `${targets.unscraped} STOP`]
+      .filter(Boolean)
+      .join(", ");
+  return [
+    printable(nodeIds.join() === machine ? machine : `${machine} (${nodeIds.join(", ")})`),
+    copiesLeft === undefined ? "shared store" : copiesLeft === 0 ? "NONE of some data" : String(copiesLeft),
+    keepsMajority ? "kept" : "LOST",
+    scraped === undefined ? "not known" : scraped || "-",
+    hasOnlyKey === undefined ? "not known" : hasOnlyKey ? "ONLY COPY" : "-",
+  ];
+}
