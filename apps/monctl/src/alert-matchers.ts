@@ -11,11 +11,13 @@ export interface AlertMatcher {
 
 const quoted = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|${"`[^`]*`"}`;
 const name = String.raw`${quoted}|[\p{L}_][\p{L}\p{N}_.:/-]*`;
+/** amtool accepts any name without white space and its reserved characters. Only a usual name ends an unquoted value. */
+const anyName = String.raw`${quoted}|[^\s{}!=~,\\"'${"`"}]+`;
 const operator = "=~|!~|!=|=";
 /** An unquoted value ends only at a comma that another matcher follows, so `a=~x{1,3}` is one matcher. */
 const unquoted = String.raw`(?!["'${"`"}]).*?(?=\s*(?:,\s*)?$|\s*,\s*(?:${name})\s*(?:${operator}))`;
 const matcherPattern = new RegExp(
-  String.raw`^\s*(${name})\s*(${operator})\s*(?:(${quoted})|(?!\s)(${unquoted}))\s*(?:,\s*|$)`,
+  String.raw`^\s*(${anyName})\s*(${operator})\s*(?:(${quoted})|(?!\s)(${unquoted}))\s*(?:,\s*|$)`,
   "su",
 );
 /** Signs of a typing mistake in an unquoted value: a stray quote, `==`, or another matcher without a comma before it. */
@@ -70,7 +72,7 @@ function unquote(literal: string): string {
 /** Parses arguments as {@link parseAlertMatchers} does. As in amtool, the first one may be just the name of an alert. */
 export function parseAlertSelector(args: readonly string[]): AlertMatcher[] {
   return args.flatMap((text, i): AlertMatcher[] =>
-    i === 0 && /^[^=~{}]+$/.test(text)
+    i === 0 && /^[^=]+$/.test(text) && !/!~|^\s*[\w:]*\s*\{.*\}\s*$/s.test(text)
       ? [{ label: "alertname", type: "=", value: text }]
       : parseAlertMatchers(text),
   );

@@ -22,12 +22,13 @@ interface Change {
 
 /** Builds the view of `config get`: keys with their values and sources. */
 export function keysView({ version, brokerId, confirmByMs, keys }: GetConfigResponse, nowMs: number): View {
-  const rows = keys.map(({ key, value, source, isClusterKey, needsRestart }) => ({
+  const rows = keys.map(({ key, value, source, isClusterKey, needsRestart, changedBy, changedAtMs }) => ({
     key,
     value: value || null,
     source,
     isClusterKey,
     needsRestart,
+    ...(changedBy !== "" && { changedBy, changedAtMs: jsonInteger(changedAtMs) }),
   }));
   return {
     document: { version, brokerId, confirmByMs: instant(confirmByMs), keys: rows },
@@ -35,8 +36,13 @@ export function keysView({ version, brokerId, confirmByMs, keys }: GetConfigResp
     ids: keys.map(({ key }) => key),
     notes: confirmNotes(version, confirmByMs, nowMs),
     table: tableOf(
-      ["KEY", "VALUE", "SOURCE"],
-      keys.map(({ key, value, source }) => [key, value || "-", source]),
+      ["KEY", "VALUE", "SOURCE", "LAST CHANGE"],
+      keys.map(({ key, value, source, changedBy, changedAtMs }) => [
+        key,
+        value || "-",
+        source,
+        changedBy === "" ? "-" : `${changedBy}, ${formatAge(Number(changedAtMs), nowMs)}`,
+      ]),
     ),
   };
 }

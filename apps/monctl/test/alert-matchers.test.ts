@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { parseAlertMatchers } from "../src/alert-matchers.ts";
+import { parseAlertMatchers, parseAlertSelector } from "../src/alert-matchers.ts";
 
 const parse = (text: string): string[] =>
   parseAlertMatchers(text).map(({ label, type, value }) => `${label} ${type} ${value}`);
@@ -47,4 +47,21 @@ it.each([
   "a=“x”",
 ])("refuses %j", (text) => {
   expect(() => parse(text)).toThrow("expected a condition such as instance=db-7");
+});
+
+it.each([
+  [
+    ["HostDown", "instance=db-7"],
+    ["alertname = HostDown", "instance = db-7"],
+  ],
+  [["Disk {var} ~ full"], ["alertname = Disk {var} ~ full"]],
+  [
+    [":a=x", "2xx@eu=~y"],
+    [":a = x", "2xx@eu =~ y"],
+  ],
+  [["a!~x"], ["a !~ x"]],
+])("reads the arguments %j as amtool does", (args, expected) => {
+  expect(parseAlertSelector(args).map(({ label, type, value }) => `${label} ${type} ${value}`)).toEqual(
+    expected,
+  );
 });

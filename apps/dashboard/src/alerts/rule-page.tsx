@@ -11,6 +11,7 @@ import { Badge } from "../ui/badge.tsx";
 import { ButtonLink } from "../ui/button.tsx";
 import { Card, Properties } from "../ui/card.tsx";
 import { CodeBlock } from "../ui/code-block.tsx";
+import { LastChange } from "../ui/last-change.tsx";
 import { PageHeader } from "../ui/page-header.tsx";
 import { EmptyState, Loaded, Notice } from "../ui/states.tsx";
 import { isAboutBrokers } from "./alert-row.ts";
@@ -65,7 +66,7 @@ export function RulePage({ place }: { place: RulePlace }): VNode {
           { label: t.tabs.alerts, to: "/alerts" },
           { label: t.tabs.rules, to: "/alerts/rules" },
         ]}
-        description={mayDuplicate && rule && !group.editable && editing.readOnly}
+        description={rule && (group.editable ? <LastChange of={group} /> : mayDuplicate && editing.readOnly)}
         badges={
           rule && (
             <>

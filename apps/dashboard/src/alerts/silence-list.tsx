@@ -11,6 +11,7 @@ import { Status } from "../ui/badge.tsx";
 import { Button } from "../ui/button.tsx";
 import { Card } from "../ui/card.tsx";
 import { ConfirmDialog } from "../ui/dialog.tsx";
+import { LastChange } from "../ui/last-change.tsx";
 import { EmptyState, Loaded, PartialResult } from "../ui/states.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { useToast } from "../ui/toast.tsx";
@@ -59,7 +60,17 @@ export function SilenceList(): VNode {
   const columns: Column<Silence>[] = [
     { id: "state", title: t.state, width: "112px", shownFrom: "tablet", cell: state },
     { id: "silence", title: t.silence.noun, isRowHeader: true, cell: subject },
-    { id: "author", title: t.silence.author, shownFrom: "desktop", cell: ({ createdBy }) => createdBy },
+    {
+      id: "author",
+      title: t.silence.author,
+      shownFrom: "desktop",
+      cell: (silence) => (
+        <>
+          {silence.createdBy}
+          <LastChange of={silence} />
+        </>
+      ),
+    },
     { id: "end", title: t.silence.ends, isNumeric: true, shownFrom: "tablet", cell: end },
     {
       id: "actions",

@@ -55,7 +55,12 @@ export function BoardList(): VNode {
       id: "updated",
       title: t.updated,
       isNumeric: true,
-      cell: ({ updatedAtMs }) => <Age atMs={Number(updatedAtMs)} />,
+      cell: ({ updatedAtMs, changedBy }) => (
+        <>
+          <Age atMs={Number(updatedAtMs)} />
+          <small class="muted ui-last-change">{changedBy}</small>
+        </>
+      ),
     },
   ];
   const empty = (

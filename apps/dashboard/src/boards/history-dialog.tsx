@@ -56,7 +56,7 @@ export function HistoryDialog({ name, onRestored, onClose }: HistoryDialogProps)
                 value={`${revision}`}
                 options={history.map((each) => ({
                   value: `${each.revision}`,
-                  label: `${format.dateTime(Number(each.updatedAtMs), true)} · ${t.panelCount(each.panels)}`,
+                  label: `${format.dateTime(Number(each.updatedAtMs), true)} · ${t.panelCount(each.panels)}${each.changedBy && ` · ${each.changedBy}`}`,
                 }))}
                 onValue={(value) => setRevision(Number(value))}
               />

@@ -7,6 +7,7 @@ import { Badge } from "../ui/badge.tsx";
 import { Button } from "../ui/button.tsx";
 import { Card } from "../ui/card.tsx";
 import { Checkbox, TextField } from "../ui/fields.tsx";
+import { LastChange } from "../ui/last-change.tsx";
 import { EmptyState } from "../ui/states.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { messages } from "./messages.ts";
@@ -43,10 +44,11 @@ export function ConfigKeys({ config, edits, onEdit }: ConfigKeysProps): VNode {
       id: "value",
       title: t.value,
       width: "24%",
-      cell: ({ value, source }) => (
+      cell: ({ value, source, changedBy, changedAtMs }) => (
         <>
           {value === "" ? <span class="muted">{t.none}</span> : <code class="settings-name">{value}</code>}
           <small class="settings-note settings-name">{t.source(source)}</small>
+          <LastChange of={{ changedBy, changedAtMs }} />
         </>
       ),
     },

@@ -18,6 +18,7 @@ const en = {
   newTab: "(opens in a new tab)",
   breadcrumbs: "Breadcrumbs",
   nothing: "Nothing to show",
+  changedBy: (name: string): string => `Changed by ${name}`,
 };
 
 export const messages: Catalogue<typeof en> = {
@@ -40,5 +41,6 @@ export const messages: Catalogue<typeof en> = {
     newTab: "（在新标签页中打开）",
     breadcrumbs: "面包屑导航",
     nothing: "暂无数据",
+    changedBy: (name) => `修改者 ${name}`,
   },
 };

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
 import { type AlertMatcher, parseAlertSelector } from "../alert-matchers.ts";
 import { type Choose, commonFormats, showOnce } from "../context.ts";
+import { defaultAuthor } from "../default-author.ts";
 import { examples } from "../help.ts";
 import { alertTableView, notesOf } from "./alert-lists.ts";
-import { userName } from "./alert-silence.ts";
 
 const selection =
   "Select them by name, by conditions as for `alert silence`, or by fingerprint. Exits 3 when no such alert is firing.";
@@ -18,7 +18,10 @@ export function addAcknowledge(alert: Command, choose: Choose): void {
       `Acknowledges alerts that are firing now. Their notifications are no longer repeated, but their end is sent. ${selection}`,
     )
     .option("--comment <text>", "a note for others", "")
-    .option("--by <name>", "who handles the alerts (default: your user name)")
+    .option(
+      "--by <name>",
+      "who handles the alerts (default: the name of your token or certificate, or else your user name)",
+    )
     .addHelpText(
       "after",
       examples(
@@ -26,10 +29,10 @@ export function addAcknowledge(alert: Command, choose: Choose): void {
         "monctl alert ack 5f0c2a9d41b7e863 --json",
       ),
     )
-    .action((args: string[], { comment, by = userName() }: { comment: string; by?: string }) =>
+    .action((args: string[], { comment, by }: { comment: string; by?: string }) =>
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
-          const request = { ...selectionOf(args), comment, createdBy: by };
+          const request = { ...selectionOf(args), comment, createdBy: by ?? defaultAuthor(context.settings) };
           const { alerts, call } = await context.broker();
           const response = await alerts.acknowledgeAlerts(request, call);
           return alertTableView(response.alerts, notesOf(response), context.now());

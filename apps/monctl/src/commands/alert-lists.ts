@@ -91,6 +91,7 @@ function documentOf(alert: Alert): Readonly<Record<string, unknown>> {
         ? null
         : {
             createdBy: acknowledgement.createdBy,
+            changedBy: acknowledgement.changedBy || null,
             createdAtMs: jsonInteger(acknowledgement.createdAtMs),
             comment: acknowledgement.comment,
           },

@@ -82,6 +82,10 @@ function rulesView(answer: ListRuleGroupsResponse, nowMs: number): View {
     health: rule.health,
     lastError: rule.lastError || null,
     evaluatedAtMs: jsonInteger(rule.evaluatedAtMs),
+    ...(group.changedBy !== "" && {
+      changedBy: group.changedBy,
+      changedAtMs: jsonInteger(group.changedAtMs),
+    }),
   }));
   return {
     document: { rules: rows },
@@ -89,6 +93,15 @@ function rulesView(answer: ListRuleGroupsResponse, nowMs: number): View {
     ids: rows.map(({ name }) => name),
     notes: [
       ...notesOf(answer),
+      ...new Set(
+        answer.groups
+          .filter(({ changedBy }) => changedBy !== "")
+          .map(({ file, changedBy, changedAtMs }) =>
+            printable(
+              `the file ${file} was last changed by ${changedBy}, ${formatAge(Number(changedAtMs), nowMs)}`,
+            ),
+          ),
+      ),
       ...(rows.length === 0 ? ["no rules yet: brokers load them some seconds after their start"] : []),
     ],
     table: ({ headers, style }) =>

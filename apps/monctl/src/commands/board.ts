@@ -182,8 +182,9 @@ function exportView({ name, layout }: Board): View {
 }
 
 function historyView(history: readonly BoardVersion[]): View {
-  const rows = history.map(({ revision, panels, updatedAtMs }) => ({
+  const rows = history.map(({ revision, panels, updatedAtMs, changedBy }) => ({
     revision,
+    changedBy: changedBy || null,
     panels,
     updatedAtMs: Number(updatedAtMs),
   }));
@@ -194,11 +195,12 @@ function historyView(history: readonly BoardVersion[]): View {
     notes: rows.length === 0 ? ["the board has no earlier versions"] : [],
     table: ({ headers }) =>
       formatTable(
-        [{ title: "REVISION" }, { title: "PANELS", align: "right" }, { title: "SAVED" }],
-        rows.map(({ revision, panels, updatedAtMs }) => [
+        [{ title: "REVISION" }, { title: "PANELS", align: "right" }, { title: "SAVED" }, { title: "BY" }],
+        rows.map(({ revision, panels, updatedAtMs, changedBy }) => [
           `${revision}`,
           `${panels}`,
           new Date(updatedAtMs).toISOString(),
+          printable(changedBy ?? "-"),
         ]),
         { headers },
       ),
@@ -206,8 +208,9 @@ function historyView(history: readonly BoardVersion[]): View {
 }
 
 function listView(boards: readonly Board[]): View {
-  const rows = boards.map(({ name, charts, revision, updatedAtMs }) => ({
+  const rows = boards.map(({ name, charts, revision, updatedAtMs, changedBy }) => ({
     name,
+    changedBy: changedBy || null,
     panels: charts.length,
     revision,
     updatedAtMs: Number(updatedAtMs),
@@ -219,11 +222,12 @@ function listView(boards: readonly Board[]): View {
     notes: rows.length === 0 ? ["there are no boards"] : [],
     table: ({ headers }) =>
       formatTable(
-        [{ title: "NAME" }, { title: "PANELS", align: "right" }, { title: "UPDATED" }],
-        rows.map(({ name, panels, updatedAtMs }) => [
+        [{ title: "NAME" }, { title: "PANELS", align: "right" }, { title: "UPDATED" }, { title: "BY" }],
+        rows.map(({ name, panels, updatedAtMs, changedBy }) => [
           printable(name),
           `${panels}`,
           new Date(updatedAtMs).toISOString(),
+          printable(changedBy ?? "-"),
         ]),
         { headers },
       ),

@@ -47,6 +47,11 @@ function addCreate(token: Command, choose: Choose): void {
     .option("--hosts <pattern>", "the hosts that an agent may report for, with * for any characters", "*")
     .option("--ttl <duration>", "how long it is valid (default: forever)")
     .option("--note <text>", "who or what uses it; silences and other actions carry this name", "")
+    .option(
+      "--user-header <name>",
+      "makes it the token of a sign-in proxy, which names the user in this header",
+      "",
+    )
     .option("--yes", "do not ask before the first token")
     .addHelpText(
       "after",
@@ -54,22 +59,33 @@ function addCreate(token: Command, choose: Choose): void {
         "monctl token create admin > admin.token",
         "monctl token create operator --note 'Ann Lee'",
         "monctl token create agent --hosts 'web-*' --ttl 90d --note 'rack 7'",
+        "monctl token create operator --user-header X-Forwarded-User --note 'sign-in proxy'",
       ),
     )
-    .action((role: string, options: { hosts: string; ttl?: string; note: string; yes?: boolean }) =>
-      choose(commonFormats, (context) =>
-        showOnce(context, async () => {
-          const ttlMs = ttlOf(options.ttl);
-          const broker = await context.broker();
-          const { admin, call } = broker;
-          if (role === "admin" && !options.yes) await confirmFirstToken(context, broker);
-          const { token: text, info } = await admin.createToken(
-            { role: roles[role]!, hostPattern: options.hosts, ttlMs, note: options.note },
-            call,
-          );
-          return createdView(text, tokenDocument(info!));
-        }),
-      ),
+    .action(
+      (
+        role: string,
+        options: { hosts: string; ttl?: string; note: string; userHeader: string; yes?: boolean },
+      ) =>
+        choose(commonFormats, (context) =>
+          showOnce(context, async () => {
+            const ttlMs = ttlOf(options.ttl);
+            const broker = await context.broker();
+            const { admin, call } = broker;
+            if (role === "admin" && !options.yes) await confirmFirstToken(context, broker);
+            const { token: text, info } = await admin.createToken(
+              {
+                role: roles[role]!,
+                hostPattern: options.hosts,
+                ttlMs,
+                note: options.note,
+                userHeader: options.userHeader,
+              },
+              call,
+            );
+            return createdView(text, tokenDocument(info!));
+          }),
+        ),
     );
 }
 
@@ -146,7 +162,15 @@ function ttlOf(text: string | undefined): bigint {
   return text === undefined ? 0n : BigInt(parseDuration(text, "--ttl"));
 }
 
-function tokenDocument({ id, role, hostPattern, expiresAtMs, createdAtMs, note }: AccessTokenInfo) {
+function tokenDocument({
+  id,
+  role,
+  hostPattern,
+  expiresAtMs,
+  createdAtMs,
+  note,
+  userHeader,
+}: AccessTokenInfo) {
   return {
     id,
     role: enumWord(AccessRole, role),
@@ -155,6 +179,7 @@ function tokenDocument({ id, role, hostPattern, expiresAtMs, createdAtMs, note }
     /** Null for a token that never expires. */
     expiresAtMs: expiresAtMs === 0n ? null : jsonInteger(expiresAtMs),
     note,
+    ...(userHeader !== "" && { userHeader }),
   };
 }
 
@@ -187,10 +212,10 @@ function listView({ tokens, joinTokens }: ListTokensResponse, nowMs: number): Vi
       formatTable(
         ["ID", "ROLE", "FOR", "MADE", "ENDS", "NOTE"].map((title) => ({ title })),
         [
-          ...callers.map(({ id, role, hosts, createdAtMs, expiresAtMs, note }) => [
+          ...callers.map(({ id, role, hosts, createdAtMs, expiresAtMs, note, userHeader }) => [
             printable(id),
             role,
-            printable(hosts),
+            printable(userHeader === undefined ? hosts : `the user in ${userHeader}`),
             formatAge(Number(createdAtMs), nowMs),
             end(expiresAtMs),
             printable(note),
@@ -226,6 +251,8 @@ function joinView(
     ids: [info.id],
     notes: [
       `run both on the machine of ${printable(nodeId)}, the first before ${end}; the token can be used only once`,
+      "add a --host to the first for each name of that machine and of the console",
+      "if the broker is a service there, also add --out /etc/mon, and replace the second by: systemctl enable --now mon-broker",
     ],
     table: () => commands.map((line) => `${printable(line)}\n`).join(""),
   };

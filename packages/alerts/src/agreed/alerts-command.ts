@@ -2,14 +2,22 @@ import { asNewerVersion } from "@mon/base";
 import type { Acknowledgement } from "../notify/acknowledgement.ts";
 import type { Silence } from "../notify/silence.ts";
 
+/** The author of a change. */
+interface Authored {
+  /** The identity that was verified. Versions before 0.5 do not keep it, so set it only when all members are newer. */
+  readonly changedBy?: string | undefined;
+}
+
 /** A change to the replicated silences or rule files. */
-export type AlertsChange =
-  | { readonly type: "putSilence"; readonly silence: Silence }
-  /** Ends a silence at the command's timestamp. */
-  | { readonly type: "endSilence"; readonly id: string }
-  /** Creates or replaces the rule file with this name. */
-  | ({ readonly type: "putRules"; readonly name: string; readonly text: string } & RulesCondition)
-  | ({ readonly type: "removeRules"; readonly name: string } & RulesCondition);
+export type AlertsChange = Authored &
+  (
+    | { readonly type: "putSilence"; readonly silence: Silence }
+    /** Ends a silence at the command's timestamp. */
+    | { readonly type: "endSilence"; readonly id: string }
+    /** Creates or replaces the rule file with this name. */
+    | ({ readonly type: "putRules"; readonly name: string; readonly text: string } & RulesCondition)
+    | ({ readonly type: "removeRules"; readonly name: string } & RulesCondition)
+  );
 
 interface RulesCondition {
   /**
@@ -23,17 +31,19 @@ interface RulesCondition {
 type Occurrence = Pick<Acknowledgement, "activeAtMs" | "fingerprint">;
 
 /** A change to the acknowledgements. Version 0.2 rejects it, so propose it only when all members are newer. */
-export type AcknowledgementChange =
-  | {
-      readonly type: "acknowledge";
-      readonly alerts: readonly Occurrence[];
-      /** A restore sets the original time. Default: the command's timestamp. */
-      readonly createdAtMs?: number;
-      readonly createdBy: string;
-      readonly comment: string;
-    }
-  /** Acknowledgements of later occurrences stay. */
-  | { readonly type: "unacknowledge"; readonly alerts: readonly Occurrence[] };
+export type AcknowledgementChange = Authored &
+  (
+    | {
+        readonly type: "acknowledge";
+        readonly alerts: readonly Occurrence[];
+        /** A restore sets the original time. Default: the command's timestamp. */
+        readonly createdAtMs?: number;
+        readonly createdBy: string;
+        readonly comment: string;
+      }
+    /** Acknowledgements of later occurrences stay. */
+    | { readonly type: "unacknowledge"; readonly alerts: readonly Occurrence[] }
+  );
 
 export interface AlertsCommand<Change = AlertsChange> {
   /** The proposer's clock when it proposed the command. */
@@ -103,7 +113,9 @@ function problemOf(change: unknown): string | undefined {
     createdAtMs = 0,
     createdBy,
     comment,
+    changedBy = "",
   } = Object(change) as Readonly<Record<string, unknown>>;
+  if (!isText(changedBy)) return `expected an identity of at most ${agreedLimits.textCharacters} characters`;
   switch (type) {
     case "putSilence":
       return silenceProblem(silence);
@@ -141,6 +153,9 @@ function silenceProblem(silence: unknown): string | undefined {
   ) {
     return "expected a silence that ends after it starts";
   }
+  const { changedBy = "", changedAtMs = 0 } = Object(silence) as Readonly<Record<string, unknown>>;
+  if (!isText(changedBy) || !Number.isSafeInteger(changedAtMs))
+    return "expected the author and the time of its last change";
   const isList = Array.isArray(matchers) && matchers.length > 0 && matchers.length <= agreedLimits.matchers;
   return isList && matchers.every(isMatcher) ? undefined : `expected 1 to ${agreedLimits.matchers} matchers`;
 }

@@ -18,12 +18,20 @@ export type AlertsOutcome = { readonly ok: true } | { readonly ok: false; readon
 const endedKeptMs = 86_400_000;
 const snapshotVersion = 1;
 
+/** Who made the last change, and when. */
+export interface LastChange {
+  readonly changedBy: string;
+  readonly changedAtMs: number;
+}
+
 interface Snapshot {
   readonly version: number;
   readonly silences: readonly Silence[];
   readonly rules: readonly (readonly [name: string, text: string])[];
   /** The oldest first. It is omitted if empty, so that the hash equals that of members that do not know the field. */
   readonly acknowledgements?: readonly Acknowledgement[];
+  /** It is omitted if empty too. */
+  readonly ruleChanges?: readonly (readonly [name: string, LastChange])[];
 }
 
 /** The silences, acknowledgements and rules that the members of a cluster agree on, as a state machine for `@mon/raft`. */
@@ -32,6 +40,7 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
   #silences = new Map<string, Silence>();
   #rules = new Map<string, string>();
   #acknowledgements = new Map<string, Acknowledgement>();
+  #ruleChanges = new Map<string, LastChange>();
 
   /** @param changed - called after each change; must not throw */
   constructor(changed: () => void = () => {}) {
@@ -51,6 +60,11 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
   /** The contents of the rule files, by name. */
   get rules(): ReadonlyMap<string, string> {
     return this.#rules;
+  }
+
+  /** The last change of each rule file whose author is known. */
+  get ruleChanges(): ReadonlyMap<string, LastChange> {
+    return this.#ruleChanges;
   }
 
   /** @throws {Error} for a command of a newer version, which requires upgrading this member */
@@ -74,6 +88,9 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
       silences,
       rules,
       ...(acknowledgements.length > 0 && { acknowledgements }),
+      ...(this.#ruleChanges.size > 0 && {
+        ruleChanges: [...this.#ruleChanges].sort(([a], [b]) => (a < b ? -1 : 1)),
+      }),
     } satisfies Snapshot);
   }
 
@@ -83,6 +100,7 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     copy.#silences = new Map(this.#silences);
     copy.#rules = new Map(this.#rules);
     copy.#acknowledgements = new Map(this.#acknowledgements);
+    copy.#ruleChanges = new Map(this.#ruleChanges);
     return copy;
   }
 
@@ -114,13 +132,22 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
       void encodeAlertsCommand({ atMs: 0, change });
     for (const silence of machine.silences) check({ type: "putSilence", silence });
     for (const [name, rules] of machine.rules) check({ type: "putRules", name, text: rules });
+    for (const [name, { changedBy, changedAtMs }] of machine.ruleChanges)
+      if (typeof changedBy !== "string" || !Number.isSafeInteger(changedAtMs))
+        throw new RangeError(`expected the author and the time of the last change of the rules ${name}`);
     for (const each of machine.acknowledgements.values())
       check({ ...each, type: "acknowledge", alerts: [each] });
     return machine;
   }
 
   #load(text: string): void {
-    const { version, silences, rules, acknowledgements = [] }: Snapshot = Object(JSON.parse(text));
+    const {
+      version,
+      silences,
+      rules,
+      acknowledgements = [],
+      ruleChanges = [],
+    }: Snapshot = Object(JSON.parse(text));
     if (version > snapshotVersion) {
       throw asNewerVersion(
         new RangeError(
@@ -128,10 +155,11 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
         ),
       );
     }
-    if (version !== snapshotVersion || ![silences, rules, acknowledgements].every(Array.isArray))
+    if (version !== snapshotVersion || ![silences, rules, acknowledgements, ruleChanges].every(Array.isArray))
       throw new RangeError("expected a version, and lists of silences and rules");
     this.#silences = new Map(silences.map((silence) => [silence.id, silence]));
     this.#rules = new Map(rules);
+    this.#ruleChanges = new Map(ruleChanges);
     this.#acknowledgements = new Map(acknowledgements.map((each) => [each.fingerprint, each]));
     this.#changed();
   }
@@ -145,13 +173,15 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
   #apply(change: AlertsChange | AcknowledgementChange, atMs: number): string | undefined {
     if ("baseHash" in change && change.baseHash !== hash("sha256", this.#rules.get(change.name) ?? ""))
       return `the rules ${change.name} were changed at the same time: try again`;
+    const last =
+      change.changedBy === undefined ? undefined : { changedBy: change.changedBy, changedAtMs: atMs };
     switch (change.type) {
       case "putSilence": {
         for (const { id, endsAtMs } of this.silences)
           if (endsAtMs < atMs - endedKeptMs) this.#silences.delete(id);
         if (this.#silences.size >= agreedLimits.silences)
           return `there are ${agreedLimits.silences} silences already`;
-        this.#silences.set(change.silence.id, change.silence);
+        this.#silences.set(change.silence.id, { ...change.silence, ...last });
         return undefined;
       }
       case "endSilence": {
@@ -159,15 +189,23 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
         if (silence === undefined) return `there is no silence ${change.id}`;
         // A future start is moved into the past, so that the silence never becomes active.
         const startsAtMs = Math.min(silence.startsAtMs, atMs - 1);
-        this.#silences.set(change.id, { ...silence, startsAtMs, endsAtMs: Math.min(silence.endsAtMs, atMs) });
+        this.#silences.set(change.id, {
+          ...silence,
+          startsAtMs,
+          endsAtMs: Math.min(silence.endsAtMs, atMs),
+          ...last,
+        });
         return undefined;
       }
       case "putRules":
         if (!this.#rules.has(change.name) && this.#rules.size >= agreedLimits.ruleFiles)
           return `there are ${agreedLimits.ruleFiles} rule files already`;
         this.#rules.set(change.name, change.text);
+        if (last === undefined) this.#ruleChanges.delete(change.name);
+        else this.#ruleChanges.set(change.name, last);
         return undefined;
       case "removeRules":
+        this.#ruleChanges.delete(change.name);
         return this.#rules.delete(change.name) ? undefined : `there are no rules ${change.name}`;
       case "acknowledge":
       case "unacknowledge":
@@ -184,8 +222,15 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
       if ((all.get(fingerprint)?.activeAtMs ?? activeAtMs) > activeAtMs) continue;
       all.delete(fingerprint);
       if (change.type === "unacknowledge") continue;
-      const { createdAtMs = atMs, createdBy, comment } = change;
-      all.set(fingerprint, { fingerprint, activeAtMs, createdAtMs, createdBy, comment });
+      const { createdAtMs = atMs, createdBy, comment, changedBy } = change;
+      all.set(fingerprint, {
+        fingerprint,
+        activeAtMs,
+        createdAtMs,
+        createdBy,
+        comment,
+        ...(changedBy !== undefined && { changedBy }),
+      });
       if (all.size > agreedLimits.acknowledgements) all.delete(all.keys().next().value!);
     }
   }

@@ -7,4 +7,6 @@ export interface Acknowledgement {
   readonly createdAtMs: number;
   readonly createdBy: string;
   readonly comment: string;
+  /** The verified identity that made it, whereas the client chooses `createdBy`. */
+  readonly changedBy?: string;
 }

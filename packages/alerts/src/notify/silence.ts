@@ -12,6 +12,9 @@ export interface Silence {
   readonly comment: string;
   /** When it was last created or changed through Alertmanager's API. */
   readonly updatedAtMs?: number;
+  /** The verified identity that last changed it, whereas the client chooses `createdBy`. */
+  readonly changedBy?: string;
+  readonly changedAtMs?: number;
 }
 
 /** Returns a function that tests whether any silence that is active at `nowMs` matches an alert's labels. */

@@ -55,12 +55,14 @@ export async function removeEndedAcknowledgements(
 export async function acknowledgeAlerts(
   deps: AcknowledgementDeps,
   request: AcknowledgeAlertsRequest,
+  changedBy?: string,
 ): Promise<MessageInitShape<typeof AcknowledgeAlertsResponseSchema>> {
   const { createdBy, comment } = request;
   const { alerts, missingBrokerIds } = await selectAlerts(deps, request);
   const acknowledgement = create(AlertAcknowledgementSchema, {
     createdBy,
     comment,
+    changedBy: changedBy ?? "",
     createdAtMs: BigInt(deps.now()),
   });
   await propose(deps.agreement, {
@@ -68,6 +70,7 @@ export async function acknowledgeAlerts(
     alerts: alerts.map(occurrenceOf),
     createdBy,
     comment,
+    changedBy,
   });
   return {
     alerts: alerts.map((alert) => ({ ...alert, acknowledgement })),

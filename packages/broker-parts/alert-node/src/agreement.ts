@@ -12,7 +12,8 @@ import {
 /** The silences, acknowledgements and rule files that are replicated to all brokers. */
 export interface AlertAgreement {
   /** This broker's copy of the state, which may lag behind the leader's. */
-  readonly machine: Pick<AlertsFsm, "rules" | "silences"> & Partial<Pick<AlertsFsm, "acknowledgements">>;
+  readonly machine: Pick<AlertsFsm, "rules" | "silences"> &
+    Partial<Pick<AlertsFsm, "acknowledgements" | "ruleChanges">>;
   /** Commits a change. @throws {RangeError} with the reason if it is rejected; other errors if it could not be committed */
   propose(change: AlertsChange): Promise<void>;
   /** Like {@link propose}. Without it, alerts cannot be acknowledged. */

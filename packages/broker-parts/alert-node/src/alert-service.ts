@@ -44,6 +44,10 @@ function authorOf({ values }: HandlerContext): string {
   return values.get(connectionKey).caller?.displayName ?? "";
 }
 
+function identityOf({ values }: HandlerContext): string | undefined {
+  return values.get(connectionKey).caller?.identity;
+}
+
 function conditionText({ label, type, value }: SilenceMatcher): string {
   return `${label}${type}${value}`;
 }
@@ -53,6 +57,11 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
   const { nodeId, all, receivers, problems, agreement, config, now } = deps;
   const silences = new Silences({ agreement, config, now });
   const withRelabel = async () => ({ ...deps, relabel: (await receivers()).routing.relabel });
+  const editsOf = (file: string) => {
+    const editable = file !== "starter" && agreement.machine.rules.has(file);
+    const { changedBy = "", changedAtMs = 0 } = (editable && agreement.machine.ruleChanges?.get(file)) || {};
+    return { editable, changedBy, changedAtMs: BigInt(changedAtMs) };
+  };
   return {
     async listRuleGroups() {
       const { groups, posted, missingBrokerIds } = await all({ loadRules: true });
@@ -60,7 +69,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
       return {
         groups: identifiedGroups(groups).map((group) => ({
           ...group,
-          editable: group.file !== "starter" && agreement.machine.rules.has(group.file),
+          ...editsOf(group.file),
         })),
         missingBrokerIds: [...missingBrokerIds],
         problems: [...problems()],
@@ -94,7 +103,11 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
       const { fingerprint, matchers, comment } = request;
       audit(context, { fingerprint, matchers: matchers.map(conditionText), comment });
       const createdBy = request.createdBy || authorOf(context);
-      return await (await loadedLater()).acknowledgeAlerts(await withRelabel(), { ...request, createdBy });
+      return await (await loadedLater()).acknowledgeAlerts(
+        await withRelabel(),
+        { ...request, createdBy },
+        identityOf(context),
+      );
     },
 
     async unacknowledgeAlerts(request, context) {
@@ -135,20 +148,23 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
       const { matchers = [], startsAtMs = 0n, endsAtMs = 0n, createdBy = "", comment = "" } = silence ?? {};
       const id = randomUUID();
       audit(context, { id, matchers: matchers.map(conditionText), endsAtMs: Number(endsAtMs), comment });
-      const created = await silences.create({
-        id,
-        createdBy: createdBy || authorOf(context),
-        comment,
-        matchers: matchersFrom(matchers),
-        startsAtMs: Number(startsAtMs) || now(),
-        endsAtMs: Number(endsAtMs),
-      });
+      const created = await silences.create(
+        {
+          id,
+          createdBy: createdBy || authorOf(context),
+          comment,
+          matchers: matchersFrom(matchers),
+          startsAtMs: Number(startsAtMs) || now(),
+          endsAtMs: Number(endsAtMs),
+        },
+        identityOf(context),
+      );
       return { silence: silenceMessage(created.value), problems: created.problems };
     },
 
     async endSilence({ id }, context) {
       audit(context, { id });
-      const ended = await silences.end(id);
+      const ended = await silences.end(id, identityOf(context));
       return { silence: ended.value ? silenceMessage(ended.value) : { id }, problems: ended.problems };
     },
 
@@ -160,14 +176,16 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
         const lines = found.map(({ line, column, message }) => `${name}:${line}:${column}: ${message}`);
         throw new ConnectError(lines.join("\n"), Code.InvalidArgument);
       }
-      await refusing(Code.InvalidArgument, () => agreement.propose({ type: "putRules", name, text }));
+      await refusing(Code.InvalidArgument, () =>
+        agreement.propose({ type: "putRules", name, text, changedBy: identityOf(context) }),
+      );
       return {};
     },
 
     async editRule(request, context) {
       const { file, group, previous, rule } = request;
       audit(context, { file, group, previous: previous?.name, rule: rule?.name, query: rule?.query });
-      await (await loadedLater()).editRule(agreement, request);
+      await (await loadedLater()).editRule(agreement, request, identityOf(context));
       return {};
     },
 

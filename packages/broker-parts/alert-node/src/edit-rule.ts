@@ -10,7 +10,11 @@ import { refusing } from "./refusing.ts";
 const attemptsMax = 5;
 
 /** Answers `AlertService.EditRule`. */
-export async function editRule(agreement: AlertAgreement, request: EditRuleRequest): Promise<void> {
+export async function editRule(
+  agreement: AlertAgreement,
+  request: EditRuleRequest,
+  changedBy?: string,
+): Promise<void> {
   const { file: name } = request;
   if (name === "starter")
     throw new ConnectError(
@@ -21,7 +25,7 @@ export async function editRule(agreement: AlertAgreement, request: EditRuleReque
   for (let attempt = 1; ; attempt++) {
     const base = current();
     const text = editedText(base, request);
-    const file = { name, baseHash: hash("sha256", base) };
+    const file = { name, baseHash: hash("sha256", base), changedBy };
     try {
       return await refusing(Code.InvalidArgument, () =>
         agreement.propose(

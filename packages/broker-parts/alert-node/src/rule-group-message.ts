@@ -80,6 +80,7 @@ function acknowledgementMessage({
   createdBy,
   createdAtMs,
   comment,
+  changedBy = "",
 }: Acknowledgement): MessageInitShape<typeof AlertAcknowledgementSchema> {
-  return { createdBy, comment, createdAtMs: BigInt(createdAtMs) };
+  return { createdBy, comment, changedBy, createdAtMs: BigInt(createdAtMs) };
 }

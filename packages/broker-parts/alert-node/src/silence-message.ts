@@ -11,11 +11,15 @@ export function silenceMessage({
   endsAtMs,
   createdBy,
   comment,
+  changedBy = "",
+  changedAtMs = 0,
 }: Silence): MessageInitShape<typeof SilenceSchema> {
   return {
     id,
     createdBy,
     comment,
+    changedBy,
+    changedAtMs: BigInt(changedAtMs),
     matchers: matchers.map(({ label, type, value }) => ({ label, type, value })),
     startsAtMs: BigInt(startsAtMs),
     endsAtMs: BigInt(endsAtMs),

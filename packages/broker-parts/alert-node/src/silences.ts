@@ -48,32 +48,38 @@ export class Silences {
   }
 
   /** Creates a silence everywhere. If Alertmanagers are configured and none accepts it, the call fails without any change. */
-  create(silence: Silence): Promise<Answered<Silence>> {
-    return this.#put("create", silence);
+  create(silence: Silence, changedBy?: string): Promise<Answered<Silence>> {
+    return this.#put("create", silence, changedBy);
   }
 
   /** Like {@link create}, but it replaces the silence with the same id. */
-  update(silence: Silence): Promise<Answered<Silence>> {
-    return this.#put("update", silence);
+  update(silence: Silence, changedBy?: string): Promise<Answered<Silence>> {
+    return this.#put("update", silence, changedBy);
   }
 
   /** Ends a silence wherever possible. It can be called again for Alertmanagers that did not respond. */
-  async end(id: string): Promise<Answered<Silence | undefined>> {
+  async end(id: string, changedBy?: string): Promise<Answered<Silence | undefined>> {
     const { agreement, now } = this.#deps;
     const own = (): Silence | undefined => agreement.machine.silences.find((each) => each.id === id);
     const { value: ended, problems } = await this.#ask("did not end the silence", (one) => one.end(id));
     const theirs = ended.find((silence) => silence !== undefined);
     if (theirs === undefined && own() === undefined && problems.length > 0)
       throw new ConnectError(problems.join("; "), Code.FailedPrecondition);
-    problems.push(...(await this.#propose({ type: "endSilence", id }, Code.NotFound, theirs !== undefined)));
+    problems.push(
+      ...(await this.#propose({ type: "endSilence", id, changedBy }, Code.NotFound, theirs !== undefined)),
+    );
     return {
       value: own() ?? (theirs && { ...theirs, endsAtMs: Math.min(theirs.endsAtMs, now()) }),
       problems,
     };
   }
 
-  async #put(method: "create" | "update", silence: Silence): Promise<Answered<Silence>> {
-    const change = { type: "putSilence", silence } as const;
+  async #put(
+    method: "create" | "update",
+    silence: Silence,
+    changedBy: string | undefined,
+  ): Promise<Answered<Silence>> {
+    const change = { type: "putSilence", silence, changedBy } as const;
     await refusing(Code.InvalidArgument, async () => {
       compileShortMatchers(silence.matchers);
       encodeAlertsCommand({ atMs: this.#deps.now(), change });
@@ -84,7 +90,8 @@ export class Silences {
     if (taken.length === 0 && problems.length > 0)
       throw new ConnectError(problems.join("; "), Code.FailedPrecondition);
     const own = await this.#propose(change, Code.InvalidArgument, taken.length > 0);
-    return { value: silence, problems: [...problems, ...own] };
+    const stored = this.#deps.agreement.machine.silences.find(({ id }) => id === silence.id);
+    return { value: (own.length === 0 && stored) || silence, problems: [...problems, ...own] };
   }
 
   /** Commits a change among the brokers. If an Alertmanager already made it, a failure is returned as a problem, not thrown. */

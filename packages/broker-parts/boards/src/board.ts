@@ -27,6 +27,8 @@ export interface Board extends BoardContent {
   readonly revision: number;
   /** The time of the last change, in milliseconds since the Unix epoch. */
   readonly updatedAtMs: number;
+  /** The verified identity that made the last change. */
+  readonly changedBy?: string | undefined;
   /** Its earlier versions, newest first. They have no history of their own. */
   readonly history?: readonly Board[] | undefined;
 }

@@ -21,6 +21,8 @@ export type BoardsChange =
 export interface BoardsCommand {
   /** The proposer's time, in milliseconds since the Unix epoch. */
   readonly atMs: number;
+  /** The verified identity. Releases before 0.5 do not keep it, so set it only when all members are newer. */
+  readonly changedBy?: string | undefined;
   readonly change: BoardsChange;
 }
 
@@ -34,6 +36,7 @@ export function hasLayout(change: BoardsChange): boolean {
 const base = { name: z.string(), revision: z.int() };
 const commandSchema = z.object({
   atMs: z.int(),
+  changedBy: z.string().max(1_000).optional(),
   change: z.discriminatedUnion("type", [
     z.object({ type: z.literal("create"), content: contentSchema }),
     z.object({
@@ -47,8 +50,10 @@ const commandSchema = z.object({
 });
 
 /** Returns the bytes of a command in the Raft log. */
-export function encodeBoardsCommand({ atMs, change }: BoardsCommand): Uint8Array {
-  return Buffer.from(JSON.stringify({ version: hasLayout(change) ? commandVersion : 1, atMs, change }));
+export function encodeBoardsCommand({ atMs, changedBy, change }: BoardsCommand): Uint8Array {
+  return Buffer.from(
+    JSON.stringify({ version: hasLayout(change) ? commandVersion : 1, atMs, changedBy, change }),
+  );
 }
 
 /**

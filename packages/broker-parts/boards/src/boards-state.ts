@@ -26,9 +26,10 @@ export const noBoards: BoardsState = { revision: 0, boards: [] };
 /** Returns the state after a command, or why the command is refused. */
 export function applyBoardsCommand(
   state: BoardsState,
-  { atMs, change }: BoardsCommand,
+  { atMs, changedBy, change }: BoardsCommand,
 ): BoardsState | BoardsRefusal {
-  if (change.type === "create") return add(state, change.content, atMs);
+  const last = { updatedAtMs: atMs, ...(changedBy !== undefined && { changedBy }) };
+  if (change.type === "create") return add(state, change.content, last);
   const board = state.boards.find(({ name }) => name === change.name);
   const quoted = JSON.stringify(change.name.slice(0, boardLimits.nameCharacters));
   if (board === undefined) return { code: "BOARD_NOT_FOUND", reason: `there is no board ${quoted}` };
@@ -41,7 +42,7 @@ export function applyBoardsCommand(
   return add(
     others,
     change.content,
-    atMs,
+    last,
     change.keepsHistory ? historyAfter(board, change.content) : board.history,
   );
 }
@@ -49,7 +50,7 @@ export function applyBoardsCommand(
 function add(
   state: BoardsState,
   content: BoardContent,
-  atMs: number,
+  last: Pick<Board, "updatedAtMs" | "changedBy">,
   history?: Board["history"],
 ): BoardsState | BoardsRefusal {
   const { name, charts, layout } = content;
@@ -71,14 +72,16 @@ function add(
   const revision = state.revision + 1;
   const boards = withBoundedHistory([
     ...state.boards,
-    { name, charts, ...(layout && { layout }), revision, updatedAtMs: atMs, history },
+    { name, charts, ...(layout && { layout }), revision, ...last, history },
   ]);
   return { revision, boards: boards.sort((a, b) => (a.name < b.name ? -1 : 1)) };
 }
 
 const formatVersion = 2;
 
-const versionSchema = contentSchema.and(z.object({ revision: z.int().min(1), updatedAtMs: z.int() }));
+const versionSchema = contentSchema.and(
+  z.object({ revision: z.int().min(1), updatedAtMs: z.int(), changedBy: z.string().optional() }),
+);
 const stateSchema = z.object({
   version: z.literal([1, formatVersion]),
   revision: z.int().min(0),

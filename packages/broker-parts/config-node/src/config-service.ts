@@ -6,7 +6,7 @@ import type {
   AdminService,
   ConfigChangeOptions,
   ConfigDisagreementSchema,
-  ConfigKeySchema,
+  ConfigKey,
   ConfigOutcomeSchema,
   ConfigVersionSchema,
 } from "@mon/proto";
@@ -54,7 +54,12 @@ export function createConfigService({
       brokerId: nodeId,
       version: newestOf(log.state).number,
       confirmByMs: confirmByMs(),
-      keys: keyMessages(local.loaded, cluster && ringSettingsOf(cluster.state)),
+      keys: keyMessages(local.loaded, cluster && ringSettingsOf(cluster.state)).map((message) => {
+        const last = log.state.versions.findLast(({ changes }) =>
+          changes.some(({ key }) => key === message.key),
+        );
+        return { ...message, changedBy: last?.author ?? "", changedAtMs: BigInt(last?.atMs ?? 0) };
+      }),
     }),
     changeConfig: async ({ set, unset, options }, context) => ({
       outcome: outcomeMessage(await changes.change({ set, unset }, optionsOf(options, context))),
@@ -100,7 +105,10 @@ function optionsOf(options: ConfigChangeOptions | undefined, { values }: Handler
 }
 
 /** @param ring - undefined for a standalone broker, which takes the ring's keys from its own sources */
-function keyMessages(loaded: Loaded, ring: Settings | undefined): MessageInitShape<typeof ConfigKeySchema>[] {
+function keyMessages(
+  loaded: Loaded,
+  ring: Settings | undefined,
+): Omit<ConfigKey, "$typeName" | "changedBy" | "changedAtMs">[] {
   return brokerSchema.keys.flatMap(({ path, key: { type, options } }) => {
     const about = { description: options.description, allowed: type.expected };
     if (ring !== undefined && homeOf(path) === "ring") {

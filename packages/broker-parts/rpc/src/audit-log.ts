@@ -4,6 +4,8 @@ import type { Logger } from "@mon/runtime";
 export interface AuditEntry {
   /** `token:<id>`, `certificate:<name>`, `broker:<node>`, or `anonymous`; never a secret. */
   readonly who: string;
+  /** The user that a sign-in proxy has named. */
+  readonly user?: string;
   /** Undefined for a caller without credentials. */
   readonly role: string | undefined;
   /** The caller's address, without port. */

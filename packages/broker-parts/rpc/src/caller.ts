@@ -71,9 +71,26 @@ export class Caller {
     return this.#entry.who;
   }
 
-  /** The name that the caller's actions carry: the note of its token, or else {@link name}. */
+  /** The name that the caller's actions carry: the user that its proxy names, the note of its token, or else {@link name}. */
   get displayName(): string {
-    return this.#principal?.note ?? this.name;
+    return this.#principal?.user ?? this.#principal?.note ?? this.name;
+  }
+
+  /** What changes record about the caller: its display name, and the credential that was verified. */
+  get identity(): string {
+    const { user, note } = this.#principal ?? {};
+    if (user !== undefined) return `${user} (via ${this.name})`;
+    return note === undefined ? this.name : `${note} (${this.name})`;
+  }
+
+  /** @throws {ConnectError} PERMISSION_DENIED for a sign-in proxy, whose users could keep a token after they lose their account */
+  assertMayCreateTokens(): void {
+    if (this.#principal?.userHeader === undefined) return;
+    this.#refuse({
+      code: "PERMISSION_DENIED",
+      reason: "the token of a sign-in proxy cannot create or restore tokens: use an admin's own token",
+    });
+    this.assertAllowed();
   }
 
   /** Like {@link role}, but it distinguishes operators from readers. */
@@ -131,6 +148,7 @@ export class Caller {
     const who = this.#principal ?? this.#refusal?.who;
     return {
       who: who?.name ?? "anonymous",
+      ...(this.#principal?.user !== undefined && { user: this.#principal.user }),
       role: who && roleNameOf(who),
       address: this.address,
       operation: this.#operation,

@@ -12,7 +12,7 @@ import { ApiError, filterOf, type JsonField, timeMsMax } from "./request.ts";
 /** One request about silences. */
 export interface SilenceCall {
   readonly silences: Silences;
-  readonly caller: Pick<Caller, "describe" | "displayName">;
+  readonly caller: Pick<Caller, "describe" | "displayName" | "identity">;
   readonly nowMs: number;
 }
 
@@ -42,7 +42,7 @@ export async function getSilence({ silences, nowMs }: SilenceCall, id: string): 
 /** Answers `DELETE /api/v2/silence/{id}`. */
 export async function deleteSilence({ silences, caller }: SilenceCall, id: string): Promise<void> {
   caller.describe({ id });
-  const { problems } = await silences.end(id);
+  const { problems } = await silences.end(id, caller.identity);
   if (problems.length > 0) throw new ApiError(500, `${problems.join("; ")}: send the request again`);
 }
 
@@ -59,9 +59,12 @@ export async function postSilence(
     ...(!isUpdate && { id: randomUUID(), startsAtMs: Math.max(given.startsAtMs, nowMs) }),
     createdBy: given.createdBy || caller.displayName,
   };
-  const { problems } = await (isUpdate ? silences.update(silence) : silences.create(silence));
+  const { problems } = await (isUpdate
+    ? silences.update(silence, caller.identity)
+    : silences.create(silence, caller.identity));
   // The old silence ends last, so that its alerts are muted throughout.
-  if (previous !== undefined && !isUpdate) problems.push(...(await silences.end(previous.id)).problems);
+  if (previous !== undefined && !isUpdate)
+    problems.push(...(await silences.end(previous.id, caller.identity)).problems);
   const { id, matchers, endsAtMs, comment } = silence;
   caller.describe({
     id,
@@ -141,7 +144,7 @@ function silenceJson(silence: Silence, nowMs: number): object {
     matchers: matchers.map(matcherToApi),
     startsAt: dateOf(startsAtMs),
     endsAt: dateOf(endsAtMs),
-    updatedAt: dateOf(silence.updatedAtMs ?? Math.min(startsAtMs, nowMs)),
+    updatedAt: dateOf(silence.changedAtMs ?? silence.updatedAtMs ?? Math.min(startsAtMs, nowMs)),
     createdBy,
     comment,
   };

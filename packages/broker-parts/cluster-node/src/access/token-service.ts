@@ -76,7 +76,8 @@ export function createTokenService({
 }: TokenServiceDeps): TokenService {
   const store = (): TokenStore => tokenStore ?? tokenStoreOf(cluster, standalone);
   return {
-    async createToken({ role: wanted, hostPattern, ttlMs, note }, { values }) {
+    async createToken({ role: wanted, hostPattern, ttlMs, note, userHeader }, { values }) {
+      values.get(connectionKey).caller?.assertMayCreateTokens();
       const role = roles[wanted];
       if (role === undefined) {
         throw new ConnectError(
@@ -88,8 +89,9 @@ export function createTokenService({
         const reason = `note: expected at most ${noteLengthMax} characters, got ${note.length}`;
         throw new ConnectError(reason, Code.InvalidArgument);
       }
+      const proxy = userHeader === "" ? undefined : { userHeader: checkedUserHeader(userHeader, role) };
       const tokens = store();
-      if (isOpen() && role !== "admin") {
+      if (isOpen() && (role !== "admin" || proxy !== undefined)) {
         throw new ConnectError(
           "the first token has to be an admin's: from then on callers need a token",
           Code.FailedPrecondition,
@@ -101,7 +103,7 @@ export function createTokenService({
       const ends = lifetimeMs === 0 ? {} : { expiresAtMs: atMs + lifetimeMs };
       const { text, id, secretHash } = createToken("mon", randomBytes(tokenIdBytes + tokenSecretBytes));
       const flag = wanted === AccessRole.OPERATOR && ({ isOperator: true } as const);
-      const grant = { role, ...flag, hostPattern: hostPattern || everyHost, note, ...ends };
+      const grant = { role, ...flag, ...proxy, hostPattern: hostPattern || everyHost, note, ...ends };
       values.get(connectionKey).caller?.describe({ id, ...grant });
       await answered(() => tokens.propose({ kind: "addToken", id, secretHash, ...grant, atMs }));
       return { token: text, info: tokenMessage(id, { secretHash, ...grant, createdAtMs: atMs }) };
@@ -132,7 +134,8 @@ export function createTokenService({
       return {};
     },
 
-    async createJoinToken({ nodeId, ttlMs }) {
+    async createJoinToken({ nodeId, ttlMs }, { values }) {
+      values.get(connectionKey).caller?.assertMayCreateTokens();
       const node = memberOf(cluster);
       const { certificate: authority, agentAddress } = await enrolment.findSigner();
       const atMs = now();
@@ -145,6 +148,25 @@ export function createTokenService({
   };
 }
 
+/** Browsers and proxies set these headers for other purposes. */
+const reservedHeader =
+  /^(?:authorization|cookie|host|origin|referer|user-agent|mon-session|(?:accept|content|connect|grpc|sec)(?:-.*|ion)?)$/;
+
+/** @returns the name in lower case */
+function checkedUserHeader(header: string, role: AccessToken["role"]): string {
+  if (role !== "reader" && role !== "admin")
+    throw new ConnectError(
+      `user_header: expected the role reader, operator or admin, got ${role}`,
+      Code.InvalidArgument,
+    );
+  if (/^[\w-]{1,64}$/.test(header) && !reservedHeader.test(header.toLowerCase())) return header.toLowerCase();
+  const got = JSON.stringify(header.slice(0, 64));
+  throw new ConnectError(
+    `user_header: expected a header of its own, such as X-Forwarded-User, got ${got}`,
+    Code.InvalidArgument,
+  );
+}
+
 function boundedTtl(ttlMs: bigint, maxMs: number): number {
   if (ttlMs <= BigInt(maxMs)) return Number(ttlMs);
   throw new ConnectError(`ttl_ms: expected at most ${maxMs}, got ${ttlMs}`, Code.InvalidArgument);
@@ -155,7 +177,7 @@ function sorted<Token>(tokens: ReadonlyMap<string, Token>): [string, Token][] {
 }
 
 function tokenMessage(id: string, token: AccessToken) {
-  const { hostPattern, expiresAtMs = 0, createdAtMs, note } = token;
+  const { hostPattern, expiresAtMs = 0, createdAtMs, note, userHeader = "" } = token;
   return {
     id,
     role: roleMessages[roleNameOf(token)],
@@ -163,6 +185,7 @@ function tokenMessage(id: string, token: AccessToken) {
     expiresAtMs: BigInt(expiresAtMs),
     createdAtMs: BigInt(createdAtMs),
     note,
+    userHeader,
   };
 }
 

@@ -1,4 +1,5 @@
 import {
+  agreedCommandVersion,
   assertAgreedVersion,
   type ClusterCommand,
   type ClusterOutcome,
@@ -7,6 +8,7 @@ import {
   encodeCommand,
   type RefusalCode,
 } from "@mon/cluster";
+import { authorsSince } from "@mon/cluster/internal";
 import { type CallOptions, type FSM, RaftError, RaftNode, RaftSupervisor, type Status } from "@mon/raft";
 import { ConnectTransport } from "@mon/raft-connect";
 import { LevelStorage } from "@mon/raft-level";
@@ -179,10 +181,11 @@ export class AgreedLog {
         return machine();
       },
       propose: async (command, options) => {
+        const hasAuthors = agreedCommandVersion(this.known.cluster.state) >= authorsSince;
         assertAgreedVersion(this.known.cluster.state, part.sinceOf?.(command) ?? part.since);
         const outcome: PartOutcome & { code?: RefusalCode } = await this.#propose(
           part.number,
-          part.encode(command),
+          (!hasAuthors && part.encodeWithoutAuthor?.(command)) || part.encode(command),
           options,
         );
         if (outcome.ok) return;

@@ -21,6 +21,10 @@ export interface Principal extends GrantedRole<Role | undefined> {
   readonly tokenId?: string;
   /** The note of its token, if that has one. */
   readonly note?: string;
+  /** For the token of a sign-in proxy: the header that names the user. */
+  readonly userHeader?: string;
+  /** The user that this header names in the current request. */
+  readonly user?: string;
   /** The pattern of the hosts that the caller may report for. */
   readonly hostPattern: string;
   /** Whether the caller was admitted only because authentication is off. Such a caller is refused once it is turned on. */
@@ -122,10 +126,17 @@ export class Access {
     const { id, record } = found;
     const name = `token:${id}`;
     const refusal = refusalOf(record, nowMs);
-    const { role, isOperator, hostPattern, note } = record;
+    const { role, isOperator, hostPattern, note, userHeader } = record;
     const who = { name, role, ...(isOperator && { isOperator }) };
     if (refusal === undefined)
-      return { ...who, hostPattern, isUnchecked: false, tokenId: id, ...(note && { note }) };
+      return {
+        ...who,
+        hostPattern,
+        isUnchecked: false,
+        tokenId: id,
+        ...(note && { note }),
+        ...(userHeader && { userHeader }),
+      };
     return { ...this.#throttled(refusal, address, nowMs), who };
   }
 

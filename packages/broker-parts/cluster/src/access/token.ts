@@ -6,6 +6,8 @@ import type { GrantedRole, Role } from "./role.ts";
 export interface TokenGrant extends GrantedRole<Exclude<Role, "peer">> {
   /** Who or what uses the token. */
   readonly note?: string;
+  /** For the token of a sign-in proxy: the header, in lower case, that names the user. */
+  readonly userHeader?: string | undefined;
   /** The hosts that an agent may report for, as a pattern for {@link fitsPattern}. `*` matches all. */
   readonly hostPattern: string;
   /** When it expires, milliseconds since the Unix epoch; absent for never. */

@@ -99,6 +99,8 @@ export interface AccessToken {
   readonly role: "agent" | "reader" | "admin" | "metrics";
   /** Makes a reader an operator. */
   readonly isOperator?: true | undefined;
+  /** Makes it the token of a sign-in proxy, which names the user in this header. */
+  readonly userHeader?: string | undefined;
   readonly hostPattern: string;
   readonly expiresAtMs?: number | undefined;
   /** The time is that of the clock of the broker that proposed the command. */

@@ -42,6 +42,9 @@ export const boardExtensionsSince = 12;
 /** The version from which a ring can require copies in two zones. */
 export const zoneQuorumSince = 13;
 
+/** The version from which changes of alerts and boards record who made them, and a token can be that of a sign-in proxy. */
+export const authorsSince = 14;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,

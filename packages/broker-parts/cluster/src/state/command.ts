@@ -8,7 +8,13 @@ import type {
   SampleDeletion,
   StoreScope,
 } from "./cluster-state.ts";
-import { deletesSince, operatorsSince, shardByHostSince, zoneQuorumSince } from "./command-version.ts";
+import {
+  authorsSince,
+  deletesSince,
+  operatorsSince,
+  shardByHostSince,
+  zoneQuorumSince,
+} from "./command-version.ts";
 import type { MemberFacts } from "./member.ts";
 
 interface Commands {
@@ -211,6 +217,15 @@ const version13: z.ZodType<ClusterCommand> = z.lazy(() =>
   ]),
 );
 
+/** What version 14 adds. An older member would accept the token of a proxy without a user. */
+const version14: z.ZodType<ClusterCommand> = z.lazy(() =>
+  command("addToken", {
+    ...token,
+    isOperator: z.literal(true).optional(),
+    userHeader: z.string().min(1).max(64),
+  }),
+);
+
 /** The commands that each version introduced. */
 const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [1, version1],
@@ -219,6 +234,7 @@ const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [operatorsSince, version11],
   [shardByHostSince, version12],
   [zoneQuorumSince, version13],
+  [authorsSince, version14],
 ]);
 
 const versionsOfKinds = new Map<string, number>([
@@ -229,6 +245,7 @@ const versionsOfKinds = new Map<string, number>([
 
 /** Returns the version that introduced a command. */
 export function versionOf(command: ClusterCommand): number {
+  if (command.kind === "addToken" && command.userHeader !== undefined) return authorsSince;
   if (command.kind === "addToken" && command.isOperator) return operatorsSince;
   if ("zoneQuorum" in command && command.zoneQuorum !== undefined) return zoneQuorumSince;
   if (command.kind === "form" && command.parameters.shardByHost) return shardByHostSince;

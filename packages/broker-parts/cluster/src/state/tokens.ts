@@ -30,7 +30,7 @@ export function useJoinToken(state: ClusterState, command: CommandOf<"useJoinTok
 
 /** Adds a token for callers. */
 export function addToken<State extends TokenState>(state: State, command: CommandOf<"addToken">): State {
-  const { id, secretHash, role, isOperator, hostPattern, expiresAtMs, note, atMs } = command;
+  const { id, secretHash, role, isOperator, userHeader, hostPattern, expiresAtMs, note, atMs } = command;
   try {
     assertGrant({ role, hostPattern });
   } catch (error) {
@@ -46,6 +46,7 @@ export function addToken<State extends TokenState>(state: State, command: Comman
     note,
     ...ends,
     ...(isOperator && { isOperator }),
+    ...(userHeader !== undefined && { userHeader }),
   };
   return { ...state, isGuarded: true, tokens: new Map(state.tokens).set(id, token) };
 }

@@ -16,7 +16,7 @@ import {
   operatorsSince,
   softwareVersion,
 } from "../../src/index.ts";
-import { zoneQuorumSince } from "../../src/internal.ts";
+import { authorsSince } from "../../src/internal.ts";
 
 const released = "0.1.0";
 const today = announcedVersion("0.1.0");
@@ -166,9 +166,10 @@ describe("a log that was written before", () => {
     ["with evictions, in version 9 of the commands", "commands-9"],
     ["with sharding by host, in version 12 of the commands", "commands-12"],
     ["with the zone quorum, in version 13 of the commands", "commands-13"],
+    ["with the token of a proxy, in version 14 of the commands", "commands-14"],
   ])("%s gives the same outcomes and fingerprints", (_, name) => {
     const url = new URL(`../fixtures/released/${name}.log`, import.meta.url);
-    const fsm = new ClusterFsm(undefined, zoneQuorumSince);
+    const fsm = new ClusterFsm(undefined, authorsSince);
     const lines = readFileSync(url, "utf8").trimEnd().split("\n");
     for (const [i, line] of lines.entries()) {
       const [hash, outcome, ...command] = line.split(" ");

@@ -14,6 +14,7 @@ import {
 } from "@mon/cluster";
 import { type AuditLog, Caller, type CallerDeps, socketOf } from "@mon/rpc";
 import { tokenOf } from "./bearer-token.ts";
+import { withProxyUser } from "./proxy-user.ts";
 import { sessionTokenOf } from "./session.ts";
 
 /** Dependencies of {@link AccessControl}. */
@@ -115,7 +116,8 @@ export class AccessControl {
     const { address, certified, principal } = connection;
     if (principal !== undefined && connection.authorization === authorization) {
       const answer = this.#access.readmit(operation, principal, nowMs);
-      if (!("code" in answer)) return new Caller(this.#callers, { operation, address }, answer);
+      if (!("code" in answer))
+        return new Caller(this.#callers, { operation, address }, withProxyUser(answer, operation, request));
       // The caller's role may have changed, or the operation may need none, so the full check runs again.
       connection.principal = undefined;
     }
@@ -126,7 +128,8 @@ export class AccessControl {
       connection.authorization = authorization;
       connection.principal = answer;
     }
-    return new Caller(this.#callers, { operation, address }, answer);
+    const named = "code" in answer ? answer : withProxyUser(answer, operation, request);
+    return new Caller(this.#callers, { operation, address }, named);
   }
 
   #tokens(): Tokens | undefined {

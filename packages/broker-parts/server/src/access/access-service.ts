@@ -33,6 +33,7 @@ export function createAccessService({
       const {
         name = "anonymous",
         displayName = name,
+        identity = name,
         roleName: role,
       } = values.get(connectionKey).caller ?? {};
       if (role === undefined && !access.knowsTokens) {
@@ -44,6 +45,7 @@ export function createAccessService({
       return {
         name,
         displayName,
+        identity,
         role: role === undefined ? AccessRole.UNSPECIFIED : roles[role],
         isOpen,
         ownAgentHostId: isOpen ? (ownAgent?.hostId ?? "") : "",

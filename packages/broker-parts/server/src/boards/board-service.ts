@@ -30,9 +30,10 @@ export function createBoardService(
     audited: object,
     changeOf: () => BoardsChange,
   ): Promise<void> => {
-    context.values.get(connectionKey).caller?.describe(audited);
+    const { caller } = context.values.get(connectionKey);
+    caller?.describe(audited);
     await store.catchUp();
-    const command = { atMs: now(), change: changeOf() };
+    const command = { atMs: now(), changedBy: caller?.identity, change: changeOf() };
     // Checking first keeps invalid commands out of the Raft log, and gives each refusal its own status code.
     boardsPart.apply(store.state, command);
     await store.propose(command);
@@ -58,6 +59,7 @@ export function createBoardService(
         history: history.map((each) => ({
           revision: each.revision,
           updatedAtMs: BigInt(each.updatedAtMs),
+          changedBy: each.changedBy ?? "",
           panels: panelCount(each),
         })),
       };
@@ -122,9 +124,9 @@ function contentOf(name: string, { charts, layout }: ContentRequest, previous?: 
 }
 
 function messageOf(board: Board, omitsQueries: boolean) {
-  const { name, revision, updatedAtMs } = board;
+  const { name, revision, updatedAtMs, changedBy = "" } = board;
   const charts = chartsOf(layoutOf(board)).map((chart) => (omitsQueries ? { title: chart.title } : chart));
-  return { name, charts, revision, updatedAtMs: BigInt(updatedAtMs) };
+  return { name, charts, revision, changedBy, updatedAtMs: BigInt(updatedAtMs) };
 }
 
 function syntaxProblem(promql: string): string | undefined {

@@ -42,14 +42,17 @@ const acknowledgements: Collection<Items, Command> = {
     );
     // One request may have acknowledged thousands of alerts, and one command adds them.
     const requests = Map.groupBy(missing, (each) =>
-      JSON.stringify([each.createdAtMs, each.createdBy, each.comment]),
+      JSON.stringify([each.createdAtMs, each.createdBy, each.comment, each.changedBy]),
     );
     for (const all of requests.values()) {
-      const { createdAtMs, createdBy, comment } = all[0]!;
+      const { createdAtMs, createdBy, comment, changedBy } = all[0]!;
       const alerts = all.map(({ fingerprint, activeAtMs }) => ({ fingerprint, activeAtMs }));
       yield {
         items: all.map(({ fingerprint }) => `${fingerprint} by ${createdBy} ${comment}`),
-        command: { atMs: nowMs, change: { type: "acknowledge", alerts, createdAtMs, createdBy, comment } },
+        command: {
+          atMs: nowMs,
+          change: { type: "acknowledge", alerts, createdAtMs, createdBy, comment, changedBy },
+        },
       };
     }
   },
@@ -76,6 +79,8 @@ export const alertsPart: SharedPart<AlertsFsm, AlertsFsm, Command, undefined> = 
   number: 3,
   since: 3,
   sinceOf: ({ change }) => ("baseHash" in change || "alerts" in change ? alertRoutingSince : undefined),
+  encodeWithoutAuthor: ({ atMs, change: { changedBy: _, ...change } }) =>
+    encodeAlertsCommand({ atMs, change }),
   create: (changed) => new AlertsFsm(() => changed(undefined)),
   encode: encodeAlertsCommand,
   stateOf: (machine) => machine,

@@ -31,9 +31,13 @@ const boards: Collection<BoardsState, BoardsCommand> = {
   // A restore tries each command, so that its dry run fails at the limits too. An adoption must list boards that it will leave out.
   *additions(saved, state, { origin }) {
     let next = state;
-    for (const { name, charts, layout, updatedAtMs: atMs } of decodeBoards(saved).boards) {
+    for (const { name, charts, layout, updatedAtMs: atMs, changedBy } of decodeBoards(saved).boards) {
       if (next.boards.some((own) => own.name === name)) continue;
-      const command = { atMs, change: { type: "create", content: { name, charts, layout } } } as const;
+      const command = {
+        atMs,
+        changedBy,
+        change: { type: "create", content: { name, charts, layout } },
+      } as const;
       if (origin === undefined) next = boardsPart.apply(next, command);
       yield { items: [name], command };
     }
@@ -46,6 +50,7 @@ export const boardsPart: SharedPart<BoardsFsm, BoardsState, BoardsCommand> = {
   since: 8,
   sinceOf: ({ change }) =>
     isExtended(change) ? boardExtensionsSince : hasLayout(change) ? boardLayoutsSince : undefined,
+  encodeWithoutAuthor: ({ atMs, change }) => encodeBoardsCommand({ atMs, change }),
   create: () => new BoardsFsm(),
   encode: encodeBoardsCommand,
   stateOf: ({ state }) => state,

@@ -8,24 +8,27 @@ import {
   revokeToken,
   type TokenState,
 } from "@mon/cluster";
+import { authorsSince } from "@mon/cluster/internal";
 import { z } from "zod";
 import type { Collection, SharedPart } from "../part.ts";
 
 /** A change of the tokens. */
 export type TokenCommand = CommandOf<"addToken"> | CommandOf<"revokeToken">;
 
-const format = 1;
+/** Format 2 has the token of a proxy. Earlier releases refuse it, because they would accept that token without a user. */
+const formats = [1, 2] as const;
 
 /** The schema is lazy, because most brokers have no such file. */
 const documentSchema = z.lazy(() =>
   z.object({
-    format: z.literal(format),
+    format: z.literal(formats),
     tokens: z.array(
       z.object({
         id: z.string().regex(/^[0-9a-f]{16}$/),
         secretHash: z.string().regex(/^[0-9a-f]{64}$/),
         role: z.enum(["agent", "reader", "admin", "metrics"]),
         isOperator: z.literal(true).optional(),
+        userHeader: z.string().optional(),
         hostPattern: z.string(),
         expiresAtMs: z.number().int().optional(),
         createdAtMs: z.number().int(),
@@ -63,7 +66,10 @@ const tokens: Collection<TokenState, TokenCommand> = {
 export const tokensPart: SharedPart<ClusterFsm, TokenState, TokenCommand> = {
   number: 0,
   since: 1,
-  sinceOf: (command) => (command.kind === "addToken" && command.isOperator ? operatorsSince : undefined),
+  sinceOf(command) {
+    if (command.kind !== "addToken") return undefined;
+    return command.userHeader === undefined ? command.isOperator && operatorsSince : authorsSince;
+  },
   create: () => new ClusterFsm(),
   encode: encodeCommand,
   stateOf: ({ state }) => state,
@@ -75,6 +81,7 @@ export const tokensPart: SharedPart<ClusterFsm, TokenState, TokenCommand> = {
 };
 
 function encode(state: TokenState): string {
+  const format = [...state.tokens.values()].some(({ userHeader }) => userHeader !== undefined) ? 2 : 1;
   return JSON.stringify({ format, tokens: Array.from(state.tokens, ([id, token]) => ({ id, ...token })) });
 }
 

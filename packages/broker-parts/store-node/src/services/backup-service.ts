@@ -2,7 +2,13 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import { type Clock, monotonicNow } from "@mon/base";
 import type { AdminService, RestoreRequest } from "@mon/proto";
-import { type BrokerIdentity, ConcurrencyLimiter, durabilityMessage, stopping } from "@mon/rpc";
+import {
+  type BrokerIdentity,
+  ConcurrencyLimiter,
+  connectionKey,
+  durabilityMessage,
+  stopping,
+} from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import { Expiry, StoreError } from "@mon/store";
 import {
@@ -146,6 +152,7 @@ async function restored(
   const messages = requests[Symbol.asyncIterator]();
   const first = await messages.next();
   const { dryRun = false, withTokens = false, samplesOnly = false } = first.done === true ? {} : first.value;
+  if (withTokens) context.values.get(connectionKey).caller?.assertMayCreateTokens();
   const nowMs = clock.now();
   const kept = retention();
   const keepFromMs = nowMs - kept.defaultMs;

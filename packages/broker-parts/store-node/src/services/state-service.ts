@@ -26,7 +26,9 @@ export function createStateService(
           throw new RangeError(`expected name to be one of ${names}, got "${name.slice(0, 64)}"`);
         }
         const warnings: string[] = [];
-        const author = values.get(connectionKey).caller?.displayName ?? "anonymous";
+        const { caller } = values.get(connectionKey);
+        if (name === "tokens") caller?.assertMayCreateTokens();
+        const author = caller?.displayName ?? "anonymous";
         const added = await document.restore(saved, {
           dryRun,
           withTokens: true,

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/access.proto.
  */
 export const file_mon_v1_access: GenFile = /*@__PURE__*/
-  fileDesc("ChNtb24vdjEvYWNjZXNzLnByb3RvEgZtb24udjEiEgoQR2V0Q2FsbGVyUmVxdWVzdCLXAQoRR2V0Q2FsbGVyUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIgCgRyb2xlGAIgASgOMhIubW9uLnYxLkFjY2Vzc1JvbGUSDwoHaXNfb3BlbhgDIAEoCBIQCghtYXlfcmVhZBgEIAEoCBIRCgltYXlfd3JpdGUYBSABKAgSFgoObWF5X2FkbWluaXN0ZXIYBiABKAgSGQoRb3duX2FnZW50X2hvc3RfaWQYByABKAkSEwoLbWF5X29wZXJhdGUYCCABKAgSFAoMZGlzcGxheV9uYW1lGAkgASgJIhUKE0dldEVuZHBvaW50c1JlcXVlc3QihAEKFEdldEVuZHBvaW50c1Jlc3BvbnNlEg0KBWhvc3RzGAEgAygJEhMKC2lzX2xvb3BiYWNrGAIgASgIEhEKCWdycGNfcG9ydBgDIAEoDRIRCglodHRwX3BvcnQYBCABKA0SDwoHaGFzX3RscxgFIAEoCBIRCglhdXRob3JpdHkYBiABKAkynAEKDUFjY2Vzc1NlcnZpY2USQAoJR2V0Q2FsbGVyEhgubW9uLnYxLkdldENhbGxlclJlcXVlc3QaGS5tb24udjEuR2V0Q2FsbGVyUmVzcG9uc2USSQoMR2V0RW5kcG9pbnRzEhsubW9uLnYxLkdldEVuZHBvaW50c1JlcXVlc3QaHC5tb24udjEuR2V0RW5kcG9pbnRzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_admin]);
+  fileDesc("ChNtb24vdjEvYWNjZXNzLnByb3RvEgZtb24udjEiEgoQR2V0Q2FsbGVyUmVxdWVzdCLpAQoRR2V0Q2FsbGVyUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIgCgRyb2xlGAIgASgOMhIubW9uLnYxLkFjY2Vzc1JvbGUSDwoHaXNfb3BlbhgDIAEoCBIQCghtYXlfcmVhZBgEIAEoCBIRCgltYXlfd3JpdGUYBSABKAgSFgoObWF5X2FkbWluaXN0ZXIYBiABKAgSGQoRb3duX2FnZW50X2hvc3RfaWQYByABKAkSEwoLbWF5X29wZXJhdGUYCCABKAgSFAoMZGlzcGxheV9uYW1lGAkgASgJEhAKCGlkZW50aXR5GAogASgJIhUKE0dldEVuZHBvaW50c1JlcXVlc3QihAEKFEdldEVuZHBvaW50c1Jlc3BvbnNlEg0KBWhvc3RzGAEgAygJEhMKC2lzX2xvb3BiYWNrGAIgASgIEhEKCWdycGNfcG9ydBgDIAEoDRIRCglodHRwX3BvcnQYBCABKA0SDwoHaGFzX3RscxgFIAEoCBIRCglhdXRob3JpdHkYBiABKAkynAEKDUFjY2Vzc1NlcnZpY2USQAoJR2V0Q2FsbGVyEhgubW9uLnYxLkdldENhbGxlclJlcXVlc3QaGS5tb24udjEuR2V0Q2FsbGVyUmVzcG9uc2USSQoMR2V0RW5kcG9pbnRzEhsubW9uLnYxLkdldEVuZHBvaW50c1JlcXVlc3QaHC5tb24udjEuR2V0RW5kcG9pbnRzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_admin]);
 
 /**
  * A request for the caller's permissions.
@@ -97,6 +97,13 @@ export type GetCallerResponse = Message<"mon.v1.GetCallerResponse"> & {
    * @generated from field: string display_name = 9;
    */
   displayName: string;
+
+  /**
+   * What changes record: `ann (token:<id>)` for a note, `ann (via token:<id>)` for the user of a proxy, or else `name`.
+   *
+   * @generated from field: string identity = 10;
+   */
+  identity: string;
 };
 
 /**
