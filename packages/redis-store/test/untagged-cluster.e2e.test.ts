@@ -9,7 +9,7 @@ it("follows the keys of a host without hash tags while their slots move, and res
   await using deployment = await startDeployment("cluster", { clusterReplicas: 0 });
   const servers = await open(deployment);
   await using store = new PlainRedisStore({
-    servers: optionsOf(deployment),
+    servers: { ...optionsOf(deployment), redirectionsMax: 1 },
     now: Date.now,
     options: { hashTags: false },
   });

@@ -13,7 +13,8 @@ export async function redisServers(
   const uses = new Map(
     servers.use().flatMap((use) => (use.purpose === "write" ? [[use.name, use] as const] : [])),
   );
-  return (await store.health()).map(({ name, problem = "", usedBytes, fragmentation, replicas }) => {
+  return (await store.health()).map((health) => {
+    const { name, problem = "", usedBytes, maxMemoryBytes, fragmentation, replicas } = health;
     const fact = facts.get(name);
     const use = uses.get(name);
     return {
@@ -23,7 +24,7 @@ export async function redisServers(
       replicas,
       persistence: fact === undefined ? "" : persistenceOf(fact),
       bytes: BigInt(usedBytes),
-      bytesMax: BigInt(fact?.maxMemoryBytes ?? 0),
+      bytesMax: BigInt(maxMemoryBytes ?? fact?.maxMemoryBytes ?? 0),
       fragmentation,
       breaker: use?.breaker ?? "",
       connections: use?.connections ?? 0,

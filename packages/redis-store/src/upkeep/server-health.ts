@@ -10,6 +10,8 @@ export interface ServerHealth {
   readonly problem: string | undefined;
   /** The server's `used_memory` in bytes, as of its last response. */
   readonly usedBytes: number;
+  /** The server's `maxmemory` in bytes, where 0 means no limit; absent if this check has failed. */
+  readonly maxMemoryBytes?: number;
   /** The server's `mem_fragmentation_ratio`, as of its last response; 0 before the first. */
   readonly fragmentation: number;
   /** The number of replicas that are connected and in sync, as of the server's last response. */
@@ -90,6 +92,7 @@ export class ServerHealthWatch {
       const health = {
         name,
         usedBytes: number("used_memory"),
+        maxMemoryBytes: number("maxmemory"),
         fragmentation: number("mem_fragmentation_ratio"),
         replicas: replicasInSync(info),
       };
