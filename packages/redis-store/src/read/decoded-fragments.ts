@@ -1,8 +1,7 @@
 import type { TimeRange } from "@mon/store";
-import type { Samples } from "../segments/part-joiner.ts";
+import type { Samples, SeriesParts } from "../segments/part-joiner.ts";
 import { compareFragments, type FragmentName } from "./fragment-reader.ts";
 import type { LruCache } from "./lru-cache.ts";
-import type { Slot } from "./wanted-series.ts";
 
 /** The samples that some fragments have of the wanted series of a host. These fragments are usually those of the open hour. */
 export interface DecodedFragments {
@@ -48,7 +47,7 @@ export class FragmentReuse<Place extends FragmentName> {
    *
    * @param isIntact - whether all of the rest has been decoded without damage or conflicts, so that it can be cached too
    */
-  complete(slots: readonly Slot[], isIntact: boolean): void {
+  complete(slots: readonly SeriesParts[], isIntact: boolean): void {
     const known = this.#known;
     const count = this.rest.length + (known?.names.length ?? 0);
     if (isIntact && this.rest.length > 0 && count <= fragmentsMax) this.#save(slots);
@@ -56,7 +55,7 @@ export class FragmentReuse<Place extends FragmentName> {
       for (const [i, { decoded }] of slots.entries()) decoded.push(...known.series[i]!);
   }
 
-  #save(slots: readonly Slot[]): void {
+  #save(slots: readonly SeriesParts[]): void {
     const known = this.#known;
     const added = this.rest.map(({ timestampMs, idHigh, idLow }) => ({ timestampMs, idHigh, idLow }));
     const names = [...(known?.names ?? []), ...added].sort(compareFragments);
@@ -86,7 +85,7 @@ function without<Place extends FragmentName>(
 }
 
 /** Copies the decoded samples of slots into memory of their own. Parts that share their timestamps still do. */
-function copyOf(slots: readonly Slot[]): Samples[][] {
+function copyOf(slots: readonly SeriesParts[]): Samples[][] {
   const copies = new Map<Float64Array, Float64Array>();
   for (const { decoded } of slots)
     for (const { timestampsMs, values } of decoded)
