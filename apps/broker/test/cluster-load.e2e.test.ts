@@ -2,8 +2,8 @@ import { createClient } from "@connectrpc/connect";
 import { UsageService } from "@mon/proto";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { monctl } from "../../monctl/test/support/monctl.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
+import { monctl } from "./support/monctl.ts";
 
 let cluster: BrokerCluster;
 const hour = 3_600_000;
@@ -42,8 +42,7 @@ it("compares the series of two times by job", async () => {
 });
 
 it("shows each broker's load, the headroom and the cost of each loss in monctl cluster", async () => {
-  const run = async (...args: string[]) =>
-    (await monctl(["--broker", cluster.broker("c").grpcUrl, "cluster", ...args])).stdout;
+  const run = (...args: string[]) => monctl(cluster.broker("c"), "cluster", ...args);
   const known = {
     cpu: expect.any(Number),
     memory: expect.any(Number),
