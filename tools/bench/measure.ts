@@ -1,13 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import type { BatchSize } from "./batch-sizes.ts";
 import type { CorpusName } from "./corpus.ts";
 import { cpuSeconds } from "./cpu-time.ts";
 import type { LoadJob, LoadResult, Shape } from "./job.ts";
 import { LoadProcess } from "./load-process.ts";
 import type { RunningServer, Target } from "./server.ts";
-
-/** Sizes of batches that are measured. */
-export const batchSizes = [100, 1] as const;
-export type BatchSize = (typeof batchSizes)[number];
 
 /** Hosts that report in turn. */
 export const hosts = 1_000;

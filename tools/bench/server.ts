@@ -7,10 +7,10 @@ import { allocatorSettingsFor, brokerFlags } from "@mon/runtime/allocator";
 import { type RedisDeployment, startDeployment } from "../harness/redis/deployment.ts";
 import { redisSettings } from "../harness/redis/settings.ts";
 import { root } from "../setup.mjs";
+import type { BatchSize } from "./batch-sizes.ts";
 import { Child } from "./child.ts";
 import type { AckForm } from "./job.ts";
 import { LoopDelayProbe } from "./loop-delay-probe.ts";
-import type { BatchSize } from "./measure.ts";
 
 /** A server under load, in a process of its own. */
 export interface RunningServer extends AsyncDisposable {

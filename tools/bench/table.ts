@@ -1,9 +1,10 @@
+import { batchSizes } from "./batch-sizes.ts";
 import { ranged, whole } from "./figures.ts";
 import { longest, longTurnMs } from "./long-turn.ts";
 import type { ExplainedTurn, LoopPhase, LoopVisit, LoopWindow } from "./loop.ts";
 import { stallMs } from "./loop-delay.ts";
 import { machineLine } from "./machine.ts";
-import { batchSizes, hosts as hostsReporting } from "./measure.ts";
+import { hosts as hostsReporting } from "./measure.ts";
 import type { Memory } from "./memory.ts";
 import { questions } from "./range-queries.ts";
 import { type BenchResults, type CaseResult, type CaseSummary, spread, summarize } from "./results.ts";

@@ -59,6 +59,12 @@ export function readWorkspaces(root: string): Workspace[] {
     });
 }
 
+/** Reads `tools`, which has no folder `src`. All its files count as sources. */
+export function readTools(root: string): Workspace {
+  const sources = typescriptFiles(root, "tools").map((file) => parsedOnUse(root, file));
+  return { folder: "tools", manifest: readManifest(path.join(root, "tools")), sources, others: [] };
+}
+
 /** Parses a file lazily. Parsing all files takes seconds, and many checks need only their paths. */
 function parsedOnUse(root: string, file: string): SourceFile {
   let parsed: SourceFile | undefined;

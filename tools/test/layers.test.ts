@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { fileCycles, packageCycles } from "../checks/cycles.ts";
 import { type Edge, edgeViolations, importViolations, weightViolations } from "../checks/layers.ts";
 import { parseSource } from "../checks/source-file.ts";
-import { readManifest, readWorkspaces, type Workspace } from "../checks/workspace.ts";
+import { readManifest, readTools, readWorkspaces, type Workspace } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 
 /** A workspace with one source file. */
@@ -219,7 +219,7 @@ function readProjectGraph(): Edge[] {
 }
 
 test("packages do not import each other in a circle, nor do files", () => {
-  expect([...packageCycles(repository), ...fileCycles(repository)]).toEqual([]);
+  expect([...packageCycles(repository), ...fileCycles([...repository, readTools(root)])]).toEqual([]);
 });
 
 test("a circle is caught, also one of types alone", () => {

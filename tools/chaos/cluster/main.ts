@@ -3,14 +3,14 @@ import { parseArgs } from "node:util";
 import { FaultyDisks } from "../../harness/faulty-disk.ts";
 import { ensureSystemPackages, SetupError } from "../../setup.mjs";
 import { Deployments } from "../deployments.ts";
-import { commonOptions, countRounds, exitCodeOf, planOf, type RoundCounts, runRounds } from "../driver.ts";
+import { commonOptions, countRounds, exitCodeOf, planOf, runRounds } from "../driver.ts";
 import { Disk } from "../faults/disk.ts";
 import { integerOption } from "../integer-option.ts";
 import { reasonsOf } from "../recorded-runs.ts";
 import { bundleChaosBroker } from "./chaos-broker.ts";
 import type { Scenario } from "./fault-context.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
-import { recordClusterRun } from "./run-record.ts";
+import { type ClusterTotal, recordClusterRun } from "./run-record.ts";
 import { type ScenarioName, scenarioNames, scenarios } from "./scenario.ts";
 import { type Setting, type SettingName, settingNames, settings } from "./setting.ts";
 
@@ -136,25 +136,6 @@ function named<Name extends string>(names: readonly Name[], part: string): reado
   return names.some((name) => name === part)
     ? names.filter((name) => name === part)
     : names.filter((name) => name.includes(part));
-}
-
-/** The totals of the rounds of one scenario in one setting. */
-export interface ClusterTotal extends RoundCounts {
-  readonly acknowledged: number;
-  readonly lost: number;
-  readonly doubled: number;
-  /** The number of query results that were still marked as partial after the cluster had settled. */
-  readonly partial: number;
-  /** The seed and the failure of each failed round. */
-  readonly reasons: readonly string[];
-  /** For each round, the longest time without an acknowledgement. */
-  readonly stallsMs: readonly number[];
-  /** For each fault, the time until every host could report again. */
-  readonly writableMs: readonly number[];
-  /** For each round, the time during which agents had late reports. It is absent in runs without agents. */
-  readonly unansweredMs?: readonly number[];
-  /** For each round, the fraction of reports that had to be sent again. */
-  readonly errorParts: readonly number[];
 }
 
 function totalsOf(results: readonly RoundResult[]): Record<string, ClusterTotal> {

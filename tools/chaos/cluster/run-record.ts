@@ -1,5 +1,24 @@
+import type { RoundCounts } from "../driver.ts";
 import { type DatedRun, datesOf, recordRun, tableOf } from "../recorded-runs.ts";
-import type { ClusterTotal } from "./main.ts";
+
+/** The totals of the rounds of one scenario in one setting. */
+export interface ClusterTotal extends RoundCounts {
+  readonly acknowledged: number;
+  readonly lost: number;
+  readonly doubled: number;
+  /** The number of query results that were still marked as partial after the cluster had settled. */
+  readonly partial: number;
+  /** The seed and the failure of each failed round. */
+  readonly reasons: readonly string[];
+  /** For each round, the longest time without an acknowledgement. */
+  readonly stallsMs: readonly number[];
+  /** For each fault, the time until every host could report again. */
+  readonly writableMs: readonly number[];
+  /** For each round, the time during which agents had late reports. It is absent in runs without agents. */
+  readonly unansweredMs?: readonly number[];
+  /** For each round, the fraction of reports that had to be sent again. */
+  readonly errorParts: readonly number[];
+}
 
 const sources = [
   "packages/broker-parts/replication/src",

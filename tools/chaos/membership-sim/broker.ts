@@ -8,19 +8,20 @@ import {
   type ClusterState,
   encodeCommand,
   type MemberFacts,
+  type StoreScope,
 } from "@mon/cluster";
 import type { ClusterNode } from "@mon/cluster-node/member";
 import { AdminService } from "@mon/proto";
 import {
   MemoryLogStore,
+  type MemoryNetwork,
   MemorySnapshotStore,
-  MemoryStableStore,
   RaftError,
   RaftNode,
   type Status,
   type Transport,
 } from "@mon/raft";
-import { LogImage, SimProcess } from "@mon/raft/testing";
+import { type SeededRandom, SimProcess, type VirtualLoop } from "@mon/raft/testing";
 import { createClusterService } from "../../../packages/broker-parts/cluster-node/src/members/cluster-service.ts";
 import { admit } from "../../../packages/broker-parts/cluster-node/src/members/departures.ts";
 import {
@@ -32,23 +33,23 @@ import {
   type MembershipReconcilerDeps,
 } from "../../../packages/broker-parts/cluster-node/src/members/membership-reconciler.ts";
 import { SimCopies } from "./copies.ts";
-import type { World } from "./world.ts";
+import type { Disk } from "./disk.ts";
 
 const clusterId = "simulated";
 const heartbeatMs = 500;
 
-/** A data directory. */
-export class Disk {
-  readonly log = new LogImage();
-  readonly stable = new MemoryStableStore();
-  /** The hosts whose reports it has. */
-  readonly hosts = new Set<string>();
-  readonly incarnation: string;
-  hasJoined = false;
-
-  constructor(incarnation: string) {
-    this.incarnation = incarnation;
-  }
+/** What a broker needs from the simulated world. */
+interface World {
+  readonly loop: VirtualLoop;
+  readonly random: SeededRandom;
+  readonly network: MemoryNetwork;
+  readonly scope: StoreScope;
+  readonly copies: number;
+  readonly replaceAfterMs: number;
+  readonly running: ReadonlyMap<string, SimBroker>;
+  readonly trace: (event: string) => void;
+  readonly fail: (error: unknown) => void;
+  call<Result>(answer: Promise<Result>): Promise<Result>;
 }
 
 /**
@@ -166,7 +167,7 @@ export class SimBroker {
     else if (!isNew && (this.state.members.get(this.nodeId)?.state ?? "left") === "left") await this.#join();
     if (this.state.scope === "shared") return;
     this.#every(1_000, () => this.#stay());
-    const copies = new SimCopies(this.#world, this);
+    const copies = new SimCopies(this.#world.random, this);
     this.#every(2_000, () => copies.handOver());
     this.#every(10_000, () => copies.sweep());
   }

@@ -1,20 +1,30 @@
-import { ClusterRefusal } from "@mon/cluster";
+import { type ClusterCommand, ClusterRefusal, type ClusterState } from "@mon/cluster";
 import { RaftError } from "@mon/raft";
+import type { SeededRandom, SimProcess } from "@mon/raft/testing";
 import { HandOver, type HandOverDeps, ReplicationError, RingView, Topology } from "@mon/replication";
 import type { Partition } from "@mon/store";
-import type { Disk, SimBroker } from "./broker.ts";
-import type { World } from "./world.ts";
+import type { Disk } from "./disk.ts";
+
+/** The broker whose copies are moved. */
+interface Holder {
+  readonly nodeId: string;
+  readonly disk: Disk;
+  readonly process: SimProcess;
+  readonly state: ClusterState;
+  diskOf(nodeId: string): Disk | undefined;
+  propose(command: ClusterCommand): Promise<unknown>;
+}
 
 /** All reports are in one block, so a host stands for a partition. */
 export const blockStartMs = 1_767_225_600_000;
 
 /** Moves the copies of one broker: by the real hand-over, over disks that hold only the names of hosts. */
 export class SimCopies {
-  readonly #broker: SimBroker;
+  readonly #broker: Holder;
   readonly #view: RingView;
   readonly #handOver: HandOver;
 
-  constructor(world: World, broker: SimBroker) {
+  constructor(random: SeededRandom, broker: Holder) {
     this.#broker = broker;
     this.#view = new RingView(broker.state);
     const reach = (nodeId: string): Disk => {
@@ -33,7 +43,7 @@ export class SimCopies {
           )
           .map((hostId) => ({ hostId, blockStartMs })),
       async *pull(source: string, partitions: readonly Partition[]) {
-        await new Promise<void>((resolve) => broker.process.setTimeout(resolve, world.random.below(2_000)));
+        await new Promise<void>((resolve) => broker.process.setTimeout(resolve, random.below(2_000)));
         const { hosts } = reach(source);
         for (const { hostId } of partitions) if (hosts.has(hostId)) broker.disk.hosts.add(hostId);
         yield { partitions: partitions.length, bytes: 0 };

@@ -2,7 +2,8 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { ClusterRefusal, type StoreScope } from "@mon/cluster";
 import { MemoryNetwork } from "@mon/raft";
 import { SeededRandom, SimProcess, VirtualLoop } from "@mon/raft/testing";
-import { Disk, formCommand, SimBroker } from "./broker.ts";
+import { formCommand, SimBroker } from "./broker.ts";
+import { Disk } from "./disk.ts";
 
 /** The machines of a simulated cluster, their network and their time. */
 export class World {

@@ -4,7 +4,7 @@ import type { ConfChangeStep, Status } from "@mon/raft";
 import type { Network } from "../../harness/network.ts";
 import { Proxies } from "../../harness/proxies.ts";
 import { operate } from "../../harness/raft-service/client.ts";
-import type { Plant } from "../../harness/raft-service/service.ts";
+import type { Plant } from "../../harness/raft-service/member-options.ts";
 import { Disk } from "../faults/disk.ts";
 import { Namespaces } from "../faults/namespaces.ts";
 import { MemberProcess } from "./member-process.ts";

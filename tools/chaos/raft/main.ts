@@ -3,24 +3,16 @@ import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
-import { type Plant, plants } from "../../harness/raft-service/service.ts";
+import { type Plant, plants } from "../../harness/raft-service/member-options.ts";
 import { SetupError } from "../../setup.mjs";
-import {
-  commonOptions,
-  countRounds,
-  exitCodeOf,
-  planOf,
-  type RoundCounts,
-  runRounds,
-  sumFaults,
-} from "../driver.ts";
+import { commonOptions, countRounds, exitCodeOf, planOf, runRounds, sumFaults } from "../driver.ts";
 import { Disk } from "../faults/disk.ts";
 import { Namespaces } from "../faults/namespaces.ts";
 import { integerOption } from "../integer-option.ts";
 import { Cluster } from "./cluster.ts";
 import { faultKinds } from "./fault.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
-import { recordRaftRun } from "./run-record.ts";
+import { type ChaosTotal, recordRaftRun } from "./run-record.ts";
 
 const help = `Kills, pauses and cuts off real processes of a key-value service on @mon/raft.
 
@@ -109,17 +101,6 @@ export async function runRaftChaos(args: readonly string[]): Promise<number> {
   else say(`what the members had on disk: ${directory}`);
   if (plant !== undefined) return caught > 0 ? 0 : 1;
   return exitCodeOf(total);
-}
-
-/** The totals of several rounds. */
-export interface ChaosTotal extends RoundCounts {
-  readonly operations: number;
-  readonly keys: number;
-  readonly illegal: number;
-  readonly unknown: number;
-  readonly snapshotInstalls: number;
-  readonly diskRetries: number;
-  readonly faults: Readonly<Record<string, number>>;
 }
 
 function totalOf(results: readonly RoundResult[]): ChaosTotal {

@@ -3,7 +3,7 @@ import path from "node:path";
 import { SeededRandom } from "@mon/raft/testing";
 import type { Network } from "../../harness/network.ts";
 import { KeyValueClient } from "../../harness/raft-service/client.ts";
-import type { Plant } from "../../harness/raft-service/service.ts";
+import type { Plant } from "../../harness/raft-service/member-options.ts";
 import { Cluster } from "./cluster.ts";
 import { drawSchedule, type Fault, type FaultKind } from "./fault.ts";
 import { History } from "./history.ts";

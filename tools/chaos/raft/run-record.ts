@@ -1,5 +1,16 @@
+import type { RoundCounts } from "../driver.ts";
 import { type DatedRun, recordRun, tableOf } from "../recorded-runs.ts";
-import type { ChaosTotal } from "./main.ts";
+
+/** The totals of several rounds. */
+export interface ChaosTotal extends RoundCounts {
+  readonly operations: number;
+  readonly keys: number;
+  readonly illegal: number;
+  readonly unknown: number;
+  readonly snapshotInstalls: number;
+  readonly diskRetries: number;
+  readonly faults: Readonly<Record<string, number>>;
+}
 
 const sources = ["packages/raft/src", "packages/raft-level/src", "packages/raft-connect/src"];
 

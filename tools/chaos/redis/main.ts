@@ -3,19 +3,11 @@ import { execFileSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { ensureSystemPackages, SetupError } from "../../setup.mjs";
 import { Deployments } from "../deployments.ts";
-import {
-  commonOptions,
-  countRounds,
-  exitCodeOf,
-  planOf,
-  type RoundCounts,
-  runRounds,
-  sumFaults,
-} from "../driver.ts";
+import { commonOptions, countRounds, exitCodeOf, planOf, runRounds, sumFaults } from "../driver.ts";
 import { integerOption } from "../integer-option.ts";
 import { reasonsOf } from "../recorded-runs.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
-import { recordRedisRun } from "./run-record.ts";
+import { type RedisTotal, recordRedisRun } from "./run-record.ts";
 import { scenarioNames, scenarios, scenariosOf } from "./scenario.ts";
 import { type Plant, plants } from "./workload.ts";
 
@@ -102,20 +94,6 @@ export async function runRedisChaos(args: readonly string[]): Promise<number> {
     return missed.length === 0 ? 0 : 1;
   }
   return exitCodeOf(countRounds(results, judge));
-}
-
-/** The totals of the rounds of one scenario. */
-export interface RedisTotal extends RoundCounts {
-  readonly acknowledged: number;
-  readonly verified: number;
-  readonly lost: number;
-  readonly doubled: number;
-  /** The seed and the failure of each failed round. */
-  readonly reasons: readonly string[];
-  readonly reads: number;
-  readonly rateMin: number;
-  readonly stallMsMax: number;
-  readonly faults: Readonly<Record<string, number>>;
 }
 
 function totalsOf(results: readonly RoundResult[]): Record<string, RedisTotal> {

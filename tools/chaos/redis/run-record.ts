@@ -1,6 +1,20 @@
 import type { RedisLayout } from "@mon/redis-store";
+import type { RoundCounts } from "../driver.ts";
 import { type DatedRun, datesOf, recordRun, tableOf } from "../recorded-runs.ts";
-import type { RedisTotal } from "./main.ts";
+
+/** The totals of the rounds of one scenario. */
+export interface RedisTotal extends RoundCounts {
+  readonly acknowledged: number;
+  readonly verified: number;
+  readonly lost: number;
+  readonly doubled: number;
+  /** The seed and the failure of each failed round. */
+  readonly reasons: readonly string[];
+  readonly reads: number;
+  readonly rateMin: number;
+  readonly stallMsMax: number;
+  readonly faults: Readonly<Record<string, number>>;
+}
 
 const sources = [
   "packages/broker-parts/store-node/src",

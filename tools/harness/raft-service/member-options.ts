@@ -1,6 +1,9 @@
 import { parseArgs } from "node:util";
 import type { RaftNodeConfig } from "@mon/raft";
-import { type Plant, plants } from "./service.ts";
+
+/** Bugs that can be injected, to verify that a checker finds them. */
+export const plants = ["stale-get", "early-ack"] as const;
+export type Plant = (typeof plants)[number];
 
 export interface Address {
   readonly host: string;

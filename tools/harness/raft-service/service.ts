@@ -1,11 +1,8 @@
 import { type ConfChangeStep, type NodeId, RaftError } from "@mon/raft";
 import type { Member } from "./member.ts";
+import type { Plant } from "./member-options.ts";
 import type { Answer } from "./wire.ts";
 import { WriteBatcher } from "./write-batcher.ts";
-
-/** Bugs that can be injected, to verify that a checker finds them. */
-export const plants = ["stale-get", "early-ack"] as const;
-export type Plant = (typeof plants)[number];
 
 /** The operations that a member offers to clients, independent of the protocol. */
 export class Service {
