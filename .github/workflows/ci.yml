@@ -29,6 +29,7 @@ jobs:
           node-version: 20
           cache: npm
       - uses: ./.github/actions/promql-scripts
+      - uses: ./.github/actions/grafana-dashboards
       - run: bash .ci/run
 
   # Builds the packages once, on Node 24. The next job tests the sources and these builds on every supported Node version.
@@ -78,6 +79,7 @@ jobs:
         with:
           name: dist
       - uses: ./.github/actions/promql-scripts
+      - uses: ./.github/actions/grafana-dashboards
       # Each suite installs the programs that its tests need, such as Redis and Chromium.
       - run: npm test
       - run: npm run test:e2e

@@ -24,4 +24,10 @@ jobs:
           node-version: 24
           cache: npm
       - uses: ./.github/actions/promql-scripts
-      - run: npm run test:full
+      - uses: ./.github/actions/grafana-dashboards
+      # Simulated pods need user namespaces, which Ubuntu restricts.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      # The tests of the production guide, of full disks and of network faults need root.
+      - run: sudo --preserve-env env "PATH=$PATH" HOME=/root bash -c 'chown -R root . && npm run test:full'
+      - if: always()
+        run: sudo chown -R "$USER" .

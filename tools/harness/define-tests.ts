@@ -59,6 +59,8 @@ export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
       hookTimeout: testTimeout,
       // The default of 1 s is too short on a busy machine. A poll still returns as soon as its condition holds.
       expect: { poll: { timeout: 30_000 } },
+      // The report uses the location to find out why a test is skipped.
+      includeTaskLocation: true,
       reporters: ["default", reportsTo(reportFile), progressTo(".reports/progress.txt")],
       ...test,
     },

@@ -1,6 +1,8 @@
+import { readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
-import type { Reporter, SerializedError, TestModule, TestRunEndReason, Vitest } from "vitest/node";
+import type { Reporter, SerializedError, TestModule, TestRunEndReason, TestSuite, Vitest } from "vitest/node";
+import { skipCondition } from "./skip-reason.ts";
 
 const repository = path.resolve(import.meta.dirname, "../..");
 
@@ -21,8 +23,15 @@ export interface TestFileReport {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
+  /** The skipped tests. A suite that is skipped as a whole is listed once. */
+  readonly skips?: readonly Skip[];
   /** The time of its tests and hooks. */
   readonly durationMs: number;
+}
+
+interface Skip {
+  readonly name: string;
+  readonly reason: string;
 }
 
 /** A reporter of Vitest that writes a {@link TestReport} into `file`, below the project's folder. */
@@ -60,5 +69,27 @@ function fileReport(module: TestModule): TestFileReport {
   }
   const ok = module.state() === "passed" || module.state() === "skipped";
   const durationMs = Math.round(module.diagnostic().duration);
-  return { path: path.relative(repository, module.moduleId), ok, ...counts, durationMs };
+  return {
+    path: path.relative(repository, module.moduleId),
+    ok,
+    ...counts,
+    skips: skipsIn(module),
+    durationMs,
+  };
+}
+
+function skipsIn(parent: TestModule | TestSuite): Skip[] {
+  return [...parent.children].flatMap((child) => {
+    const isDeclaredSkipped = child.options.mode === "skip";
+    const condition =
+      isDeclaredSkipped && child.location !== undefined
+        ? skipCondition(readFileSync(child.module.moduleId, "utf8"), child.location.line)
+        : undefined;
+    if (condition !== undefined) return { name: child.fullName, reason: condition };
+    if (child.type === "suite") return skipsIn(child);
+    const result = child.result();
+    return result.state === "skipped"
+      ? { name: child.fullName, reason: result.note ?? "no reason given" }
+      : [];
+  });
 }

@@ -4,14 +4,15 @@ import { resolve } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { appCommand } from "../../../tools/harness/app-command.ts";
 import { freePort } from "../../../tools/harness/free-port.ts";
+import { grafanaDashboards } from "../../../tools/harness/grafana-dashboards.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { accessibilityProblems, chartValues, figureOf, overflowPx } from "./support/inspection.ts";
 import { setUpSite } from "./support/site.ts";
 
 const root = resolve(import.meta.dirname, "../../..");
 const exporter = resolve(root, ".mon/node-exporter/bin/prometheus-node-exporter");
-/** Dashboard 1860 of grafana.com, which is not part of the repository. */
-const dashboard = resolve(root, "../shared/configs/grafana/node-exporter-full.json");
+/** Dashboard 1860 of grafana.com. */
+const dashboard = resolve(grafanaDashboards, "node-exporter-full.json");
 const collectors = ["cpu", "filesystem", "loadavg", "meminfo", "netdev", "stat", "time", "uname"];
 
 describe.runIf(existsSync(exporter) && existsSync(dashboard))("Node Exporter Full", () => {

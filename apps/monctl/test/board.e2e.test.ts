@@ -1,11 +1,9 @@
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { grafanaDashboards } from "../../../tools/harness/grafana-dashboards.ts";
 import { runToEnd } from "./support/run.ts";
-
-/** Public dashboards, which are not part of the repository. */
-const dashboards = resolve(import.meta.dirname, "../../../../shared/configs/grafana");
 
 let broker: BrokerProcess;
 const board = (...args: string[]) => runToEnd(["board", ...args, "--broker", broker.address]);
@@ -64,12 +62,12 @@ describe("monctl board", { timeout: 120_000 }, () => {
     expect((await board("export", "Edited")).stdout).toBe(exported);
   });
 
-  it.runIf(existsSync(dashboards))(
+  it.runIf(existsSync(grafanaDashboards))(
     "imports at least 90 % of the panels of each public dashboard",
     async () => {
-      for (const file of readdirSync(dashboards)) {
+      for (const file of readdirSync(grafanaDashboards)) {
         const { panelsConverted, panelsFound } = JSON.parse(
-          (await board("import", join(dashboards, file), "--json")).stdout,
+          (await board("import", join(grafanaDashboards, file), "--json")).stdout,
         );
         expect(panelsConverted / panelsFound, file).toBeGreaterThanOrEqual(0.9);
       }

@@ -89,3 +89,19 @@ export function slowestFiles(reports, count = 15) {
     .slice(0, count)
     .map(({ durationMs, path }) => `${(durationMs / 1000).toFixed(0).padStart(5)} s  ${path}`);
 }
+
+/**
+ * Lists the skipped tests with their reasons, one line each.
+ *
+ * @param {readonly (undefined | TestReport)[]} reports
+ * @param {boolean} isFull whether this is the full suite; other suites do not list the tests that only it runs
+ */
+export function skippedTests(reports, isFull) {
+  return reports
+    .flatMap((report) => report?.files ?? [])
+    .flatMap(({ path, skips = [] }) =>
+      skips
+        .filter(({ reason }) => isFull || !/isFull|MON_TEST/.test(reason))
+        .map(({ name, reason }) => `${path} > ${name} (${reason})`),
+    );
+}

@@ -27,7 +27,7 @@ import {
 } from "../../setup.mjs";
 import { runStaticChecks } from "./static-checks.mjs";
 import { declaredPrograms, hasEndToEndTests } from "./suites.mjs";
-import { filesToRepeat, slowestFiles, tally } from "./tally.mjs";
+import { filesToRepeat, skippedTests, slowestFiles, tally } from "./tally.mjs";
 import { readProgress, stoppedTasks, supervise } from "./watchdog.mjs";
 
 /** The npm scripts pass `unit`, `e2e` or `full`, and the user adds names of projects. */
@@ -126,6 +126,7 @@ async function runTasks(projects) {
   const files = last.stop === undefined && !isFull ? filesToRepeat({ tasks }, reportOf) : [];
   const secondReports = await repeat(projects, files, limits);
   const total = tally({ tasks }, reportOf, (file) => secondReports.get(file));
+  for (const line of skippedTests([...reports.values()], isFull)) console.log(`skipped: ${line}`);
   if (last.stop !== undefined) {
     total.failed = Math.max(total.failed, 1);
     total.failures.push(describeStop(last));
