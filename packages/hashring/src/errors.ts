@@ -16,7 +16,7 @@ export class RingError extends Error {
   override readonly name: "RingError" = "RingError";
   readonly code: RingErrorCode;
 
-  constructor(code: RingErrorCode, message: string, options?: ErrorOptions) {
+  constructor(code: RingErrorCode, message: string, options?: { cause?: unknown }) {
     super(message, options);
     this.code = code;
   }

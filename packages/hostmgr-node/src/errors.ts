@@ -22,7 +22,7 @@ export class HostIoError extends Error {
   override readonly name = "HostIoError";
   readonly code: HostIoErrorCode;
 
-  constructor(code: HostIoErrorCode, message: string, options?: ErrorOptions) {
+  constructor(code: HostIoErrorCode, message: string, options?: { cause?: unknown }) {
     super(message, options);
     this.code = code;
   }

@@ -29,7 +29,11 @@ export class PromqlError extends Error {
   /** Where in the query the error is. Always set for `PROMQL_INVALID`. */
   readonly position: Position | undefined;
 
-  constructor(code: PromqlErrorCode, message: string, options: ErrorOptions & { position?: Position } = {}) {
+  constructor(
+    code: PromqlErrorCode,
+    message: string,
+    options: { cause?: unknown; position?: Position } = {},
+  ) {
     super(message, options);
     this.name = code === "PROMQL_CANCELLED" ? "AbortError" : "PromqlError";
     this.code = code;

@@ -51,7 +51,8 @@ export type RaftErrorCode =
 export type ChangeRefusalReason = "unchanged" | "invalid" | "unsafe";
 
 /** Details of some codes. */
-export interface RaftErrorOptions extends ErrorOptions {
+export interface RaftErrorOptions {
+  cause?: unknown;
   readonly leaderId?: NodeId | undefined;
   readonly index?: number | undefined;
   readonly reason?: ChangeRefusalReason | undefined;

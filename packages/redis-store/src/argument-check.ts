@@ -39,7 +39,7 @@ const queue: Record<keyof ReportQueueOptions, 1> = {
 /**
  * Warns of the options of a store that have no effect, which JavaScript does not check.
  *
- * @throws {TypeError} if the packed store is given a client and no other way to its servers
+ * @throws {TypeError} if there are no servers, or the packed store is given a client and no other way to its servers
  */
 export function checkArguments(store: "RedisStore" | "PlainRedisStore", given: object): void {
   const isPlain = store === "PlainRedisStore";
@@ -55,6 +55,10 @@ export function checkArguments(store: "RedisStore" | "PlainRedisStore", given: o
   if (!isPlain && client !== undefined && (url ?? sentinels ?? cluster) === undefined)
     throw new TypeError(
       "RedisStore opens its own connections, and takes no client: set servers.url, sentinels or cluster, or pass the client to PlainRedisStore",
+    );
+  if (Reflect.get(given, "servers") === undefined)
+    throw new TypeError(
+      `${store} needs servers: pass { servers: { url } }${isPlain ? ", or { servers: { client } }" : ""}`,
     );
   for (const [place, names] of Object.entries(known)) {
     for (const [name, value] of Object.entries(at(place))) {

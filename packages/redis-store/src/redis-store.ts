@@ -46,7 +46,7 @@ import type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
 import { deleteSamples } from "./delete/delete-samples.ts";
 import * as deleteScripts from "./delete/scripts.ts";
 import { TrimCutoff } from "./delete/trim-cutoff.ts";
-import { isHostId, KeySpace } from "./keys/key-space.ts";
+import { hostIdRule, isHostId, KeySpace } from "./keys/key-space.ts";
 import * as queueScripts from "./queue/queue-scripts.ts";
 import type { ReportQueue } from "./queue/report-queue.ts";
 import { exportChunks } from "./read/chunk-export.ts";
@@ -412,9 +412,7 @@ export class RedisStore implements MetricStore {
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
     const { servers, registry } = this.#usable();
     if (!isHostId(hostId))
-      throw new RangeError(
-        `expected a host id of letters, digits, '.', '_' and '-', got ${JSON.stringify(hostId)}`,
-      );
+      throw new RangeError(`expected a host id of ${hostIdRule}, got ${JSON.stringify(hostId)}`);
     const nowMs = Math.floor(this.#deps.now());
     const retentionMs = this.#options.hostRetentionMs(hostId);
     const expireAtMs = Number.isFinite(retentionMs) ? nowMs + retentionMs : undefined;

@@ -26,6 +26,10 @@ it.each([RedisStore, PlainRedisStore])("$name warns of unknown and misplaced opt
   ]);
 });
 
+it.each([RedisStore, PlainRedisStore])("$name says where a url belongs", (Store) => {
+  expect(() => new Store({ url, now: Date.now } as never)).toThrow("pass { servers: { url } }");
+});
+
 it("names the store that takes a client", () => {
   expect(() => new RedisStore({ servers: { client: {} }, now: Date.now } as never)).toThrow(
     "pass the client to PlainRedisStore",

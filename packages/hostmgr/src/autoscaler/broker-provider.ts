@@ -64,7 +64,7 @@ export class ProviderError extends Error {
   override readonly name = "ProviderError";
   readonly code: ProviderErrorCode;
 
-  constructor(code: ProviderErrorCode, message: string, options?: ErrorOptions) {
+  constructor(code: ProviderErrorCode, message: string, options?: { cause?: unknown }) {
     super(message, options);
     this.code = code;
   }

@@ -28,9 +28,7 @@ export class ClientSession {
    */
   constructor(clientId: string, { appliedIndex }: ClientSessionOptions = {}) {
     if (appliedIndex !== undefined && typeof appliedIndex !== "function") {
-      throw new TypeError(
-        `expected appliedIndex to be a function, got ${typeof appliedIndex}`,
-      );
+      throw new TypeError(`expected appliedIndex to be a function, got ${typeof appliedIndex}`);
     }
     const { length } = encoder.encode(clientId);
     const lengthMax = appliedIndex === undefined ? idBytesMax : 200;

@@ -10,6 +10,9 @@ export const dayMs = 86_400_000;
 /** Valid host ids. They contain no braces or colons, so an id cannot escape its hash tag or collide with another host's keys. */
 const hostIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 
+/** The rule for host ids, for errors. */
+export const hostIdRule = "1 to 128 letters, digits, '.', '_' and '-' that begin with a letter or digit";
+
 /** Whether a string is a valid host id, and so safe to use in a key. */
 export function isHostId(text: string): boolean {
   return hostIdPattern.test(text);

@@ -1,6 +1,6 @@
 import { decodeSamples, type Fragment, fragmentFromSamples, type WriteFate } from "@mon/store";
 import { given } from "../given.ts";
-import { isHostId, queuePartitions } from "../keys/key-space.ts";
+import { hostIdRule, isHostId, queuePartitions } from "../keys/key-space.ts";
 import {
   type QueuedReports,
   type QueueStats,
@@ -175,7 +175,8 @@ export class PlainQueue {
 
   /** Returns the element for a fragment, or the reason for which it is rejected. */
   #encode({ hostId, timestampMs, bytes }: Fragment, firstQueuedAtMs?: number): string | WriteFate {
-    if (!isHostId(hostId)) return { status: "rejected", reason: "the host id is not valid" };
+    if (!isHostId(hostId))
+      return { status: "rejected", reason: `the host id is not valid: expected ${hostIdRule}` };
     try {
       const samples = decodeSamples(bytes).map(sampleToJson);
       const item: QueueItem = {

@@ -31,7 +31,7 @@ import { MetricTally, murmur3 } from "@mon/store/driver";
 import { checkArguments } from "../argument-check.ts";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
 import { TrimCutoff } from "../delete/trim-cutoff.ts";
-import { isHostId } from "../keys/key-space.ts";
+import { hostIdRule, isHostId } from "../keys/key-space.ts";
 import { resolveServersOptions } from "../options.ts";
 import { assessServers } from "../servers/redundancy.ts";
 import { ServerWatch, type ServerWatchDeps } from "../servers/server-watch.ts";
@@ -263,9 +263,7 @@ export class PlainRedisStore implements MetricStore {
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
     this.#assertOpen();
     if (!isHostId(hostId))
-      throw new RangeError(
-        `expected a host id of letters, digits, '.', '_' and '-', got ${JSON.stringify(hostId)}`,
-      );
+      throw new RangeError(`expected a host id of ${hostIdRule}, got ${JSON.stringify(hostId)}`);
     await writeMetadata(this.#context, hostId, metadata);
     await this.#writer.list(hostId);
     this.#counter.invalidate();

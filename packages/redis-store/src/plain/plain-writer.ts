@@ -8,7 +8,7 @@ import {
   seriesKey,
   type WriteFate,
 } from "@mon/store";
-import { isHostId } from "../keys/key-space.ts";
+import { hostIdRule, isHostId } from "../keys/key-space.ts";
 import type { Command } from "../servers/server-commands.ts";
 import { ServerError } from "../servers/server-error.ts";
 import { clocksDiffer, olderThanRetention } from "../write/write-results.ts";
@@ -73,7 +73,8 @@ export class PlainWriter {
     hostId: string,
     isLimited: boolean,
   ): Promise<(fragment: Fragment, place: number) => Report | WriteFate> {
-    if (!isHostId(hostId)) return () => ({ status: "rejected", reason: "the host id is not valid" });
+    if (!isHostId(hostId))
+      return () => ({ status: "rejected", reason: `the host id is not valid: expected ${hostIdRule}` });
     const catalogue = await this.#limiter.catalogueWith(hostId);
     const keepFromMs = this.#context.now() - this.#context.options.retentionMs(hostId);
     return (given, place) => {

@@ -1,6 +1,6 @@
 import { type Fragment, StoreError, type WriteFate } from "@mon/store";
 import { given } from "../given.ts";
-import { isHostId, type KeySpace, queuePartitions } from "../keys/key-space.ts";
+import { hostIdRule, isHostId, type KeySpace, queuePartitions } from "../keys/key-space.ts";
 import { bytesOf, numberOf, textOf } from "../read/ask.ts";
 import type { Script } from "../servers/script.ts";
 import { ServerError } from "../servers/server-error.ts";
@@ -122,7 +122,8 @@ export class ReportQueue {
     const served: number[] = [];
     const unserved: number[] = [];
     for (const [place, { hostId }] of fragments.entries()) {
-      if (!isHostId(hostId)) results[place] = { status: "rejected", reason: "the host id is not valid" };
+      if (!isHostId(hostId))
+        results[place] = { status: "rejected", reason: `the host id is not valid: expected ${hostIdRule}` };
       else if (servers.incarnation(slotOf(hostId)) === 0) unserved.push(place);
       else served.push(place);
     }

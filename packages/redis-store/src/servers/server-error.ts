@@ -48,7 +48,7 @@ export class ServerError extends StoreError {
   readonly isInDoubt: boolean;
   readonly retryDelayMs: number;
 
-  constructor(code: StoreErrorCode, message: string, facts: ServerErrorFacts, options?: ErrorOptions) {
+  constructor(code: StoreErrorCode, message: string, facts: ServerErrorFacts, options?: { cause?: unknown }) {
     super(code, message, options);
     this.fault = facts.fault;
     this.isRetryable = facts.isRetryable;

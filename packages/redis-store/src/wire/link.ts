@@ -52,7 +52,12 @@ export class LinkError extends Error {
   /** The message without the server's address. */
   readonly reason: string;
 
-  constructor(code: LinkErrorCode, { host, port }: ServerAddress, reason: string, options?: ErrorOptions) {
+  constructor(
+    code: LinkErrorCode,
+    { host, port }: ServerAddress,
+    reason: string,
+    options?: { cause?: unknown },
+  ) {
     super(`redis at ${host}:${port}: ${reason}`, options);
     this.code = code;
     this.reason = reason;

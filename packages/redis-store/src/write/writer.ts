@@ -1,7 +1,7 @@
 import { type Durability, decodeSamples, type Fragment, StoreError, type WriteFate } from "@mon/store";
 import { limitReason, type SeriesLimits, SeriesRoom } from "@mon/store/driver";
 import { refusedSamplesOf, withoutSamples } from "@mon/store/internal";
-import { isHostId } from "../keys/key-space.ts";
+import { hostIdRule, isHostId } from "../keys/key-space.ts";
 import type { SeriesEntry } from "../keys/series-entry.ts";
 import type { StoredHosts } from "../read/stored-hosts.ts";
 import type { KnownLayout, KnownSeriesList } from "../series-lists/known-series-list.ts";
@@ -374,8 +374,7 @@ const timeMsMax = 8.64e15;
 function refusalOf({ hostId, timestampMs }: Fragment): string | undefined {
   if (!Number.isInteger(timestampMs) || Math.abs(timestampMs) > timeMsMax)
     return `expected a time in whole milliseconds within ${timeMsMax} of the epoch, got ${timestampMs}`;
-  if (!isHostId(hostId))
-    return `expected a host id of letters, digits, '.', '_' and '-', got ${JSON.stringify(hostId)}`;
+  if (!isHostId(hostId)) return `expected a host id of ${hostIdRule}, got ${JSON.stringify(hostId)}`;
   return undefined;
 }
 

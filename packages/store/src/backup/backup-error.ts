@@ -12,7 +12,7 @@ export class BackupError extends StoreError {
     code: "STORE_BACKUP_INVALID" | "STORE_VERSION_UNKNOWN",
     offset: number,
     message: string,
-    options?: ErrorOptions,
+    options?: { cause?: unknown },
   ) {
     super(code, message, options);
     this.offset = offset;

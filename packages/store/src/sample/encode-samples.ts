@@ -93,7 +93,6 @@ export class SampleEncoder {
   }
 }
 
-/** Rejects what is not an unsigned 32-bit integer, including the undefined that a JavaScript caller may pass. */
 /** JavaScript would convert null and "" to 0. Booleans and numeric strings have an obvious number. */
 function assertConvertible({ name, value }: { readonly name: string; readonly value: unknown }): void {
   const isNumeric =
@@ -105,6 +104,7 @@ function assertConvertible({ name, value }: { readonly name: string; readonly va
   );
 }
 
+/** Rejects what is not an unsigned 32-bit integer, including the undefined that a JavaScript caller may pass. */
 function assertWord(field: "flags" | "kind", { name }: Series, value: number): void {
   if (value >>> 0 === value) return;
   throw new RangeError(`expected ${field} of ${name} to be an unsigned 32-bit integer, got ${value}`);

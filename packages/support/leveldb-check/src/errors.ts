@@ -7,7 +7,7 @@ export class LevelDbError extends Error {
   /** The path of the damaged file, or of the directory if a file is missing. */
   readonly path: string;
 
-  constructor(path: string, message: string, options?: ErrorOptions) {
+  constructor(path: string, message: string, options?: { cause?: unknown }) {
     super(`${path}: ${message}`, options);
     this.name = "LevelDbError";
     this.path = path;

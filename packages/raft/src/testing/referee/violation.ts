@@ -26,7 +26,7 @@ export class Violation extends Error {
   override readonly name: "Violation" = "Violation";
   readonly invariant: InvariantName;
 
-  constructor(invariant: InvariantName, message: string, options: ErrorOptions = {}) {
+  constructor(invariant: InvariantName, message: string, options: { cause?: unknown } = {}) {
     super(message, options);
     this.invariant = invariant;
   }
