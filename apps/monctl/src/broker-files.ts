@@ -19,6 +19,10 @@ export interface SecuredBroker {
 /** The loopback names, which are added to every broker certificate. */
 export const ownHosts: readonly string[] = ["localhost", "127.0.0.1", "::1"];
 
+export function withOwnHosts(hosts: readonly string[]): string[] {
+  return [...new Set([...hosts, ...ownHosts])];
+}
+
 /** Generates the `broker.yaml` of a secured broker. */
 export function brokerFile({
   nodeId,

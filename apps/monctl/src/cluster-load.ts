@@ -20,14 +20,16 @@ import type { View } from "./view.ts";
 const timeoutMs = 5_000;
 
 const percent = (share: number): string => `${Math.round(100 * share)} %`;
-const milliseconds = (seconds: number): string =>
-  `${formatNumber(Number((1_000 * seconds).toPrecision(2)))} ms`;
+const latency = (seconds: number): string =>
+  seconds >= 1
+    ? `${Number(seconds.toPrecision(2))} s`
+    : `${formatNumber(Number((1_000 * seconds).toPrecision(2)))} ms`;
 const whole = (value: number): string => String(Math.round(value));
 
 const columns: readonly (readonly [title: string, LoadFigure, text: (value: number) => string])[] = [
   ["SAMPLES/S", "samples", whole],
-  ["WRITE P99", "writeP99", milliseconds],
-  ["QUERY P99", "queryP99", milliseconds],
+  ["WRITE P99", "writeP99", latency],
+  ["QUERY P99", "queryP99", latency],
   ["CPU", "cpu", percent],
   ["MEMORY", "memory", percent],
   ["LIVE SERIES", "series", whole],
@@ -81,6 +83,8 @@ export async function withLoad(
       .then(({ mayAdminister }) => (mayAdminister ? admin.listSigners({}, call) : undefined))
       .catch(unknown),
   ]);
+  if (signers?.nodeIds.length === 0 && signers.silentNodeIds.length > 0)
+    notes.push("no broker that responds has the CA's key, which join tokens need");
   const figures = nodeIds.map((nodeId, i): BrokerFigures => (members[i]!.isUp && read?.[i]) || { nodeId });
   const layout =
     ring &&
@@ -120,9 +124,9 @@ export async function withLoad(
         losses.map(lossCells),
         format,
       );
-      return [load, headroomText(headroom), ...(losses.length > 0 ? [costs] : []), view.table(options)].join(
-        "\n",
-      );
+      const outlook =
+        read && layout ? headroomText(headroom) : "Headroom: not known, because a request failed.\n";
+      return [load, outlook, ...(losses.length > 0 ? [costs] : []), view.table(options)].join("\n");
     },
   };
 }
@@ -178,6 +182,6 @@ function lossCells({
     copiesLeft === undefined ? "shared store" : copiesLeft === 0 ? "NONE of some data" : String(copiesLeft),
     keepsMajority ? "kept" : "LOST",
     scraped === undefined ? "not known" : scraped || "-",
-    hasOnlyKey === undefined ? "not known" : hasOnlyKey ? "ONLY COPY" : "-",
+    hasOnlyKey === undefined ? "not known (for admins)" : hasOnlyKey ? "ONLY COPY" : "-",
   ];
 }

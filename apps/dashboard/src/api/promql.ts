@@ -2,6 +2,7 @@ import { Code, ConnectError, createClient, type Transport } from "@connectrpc/co
 import { PromqlService, type Sampling } from "@mon/proto";
 import type { Grid } from "../charts/step.ts";
 import type { Interval } from "../time/time-range.ts";
+import { queryTurnsOfPage } from "./query-turns.ts";
 
 export type Statistics = Readonly<Record<"last" | "min" | "mean" | "max", number | undefined>>;
 
@@ -42,6 +43,7 @@ function stepsOf(when: When): Steps {
 
 /** This is longer than the broker's own query timeout, so that the user sees the broker's error, which explains what to do. */
 const QUERY_TIMEOUT_MS = 120_000;
+const turns = queryTurnsOfPage();
 
 /**
  * Evaluates PromQL. The broker expands `$__interval`, `$__rate_interval` and `$__range`.
@@ -49,7 +51,16 @@ const QUERY_TIMEOUT_MS = 120_000;
  * @param when - the timestamp of an instant query, or the steps of a range query
  * @throws {ConnectError} with the broker's reason
  */
-export async function evaluate(
+export function evaluate(
+  transport: Transport,
+  query: string,
+  when: When,
+  signal: AbortSignal,
+): Promise<PromqlResult> {
+  return turns.run(() => evaluateNow(transport, query, when, signal), signal);
+}
+
+async function evaluateNow(
   transport: Transport,
   query: string,
   when: When,

@@ -40,6 +40,7 @@ const en = {
   unscraped: (count: number): string => `${count} stop`,
   key: "CA's key",
   onlyKey: "Only copy",
+  forAdmins: "For admins",
   unknown: "Not known",
 };
 
@@ -84,6 +85,7 @@ export const messages: Catalogue<typeof en> = {
     unscraped: (count) => `${count} 个停止`,
     key: "CA 私钥",
     onlyKey: "唯一副本",
+    forAdmins: "仅管理员可见",
     unknown: "未知",
   },
 };

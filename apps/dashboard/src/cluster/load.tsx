@@ -8,10 +8,12 @@ import {
   type MachineLoss,
 } from "@mon/hostmgr/internal-capacity";
 import type { VNode } from "preact";
+import type { Query } from "../api/use-query.ts";
 import { PromqlChart } from "../charts/promql-chart.tsx";
 import { useMessages } from "../i18n/language.ts";
 import type { Unit } from "../i18n/unit.ts";
 import { useFormat } from "../i18n/use-format.ts";
+import { usePermissions } from "../shell/permissions.ts";
 import { Status } from "../ui/badge.tsx";
 import { Card } from "../ui/card.tsx";
 import { Meter } from "../ui/meter.tsx";
@@ -43,28 +45,31 @@ export function Load({ layout }: { layout: ClusterLayout }): VNode {
     ({ nodeId, isUp }): BrokerFigures =>
       (isUp && query.data?.find((row) => row.nodeId === nodeId)) || { nodeId },
   );
+  // The charts would delay the table on a busy broker.
+  const hasResponse = query.data !== undefined || query.error !== undefined;
   return (
     <>
       <Card title={t.load} description={t.loadHelp} isFlush>
         <Loaded query={query}>{() => <LoadTable rows={rows} />}</Loaded>
       </Card>
       <div class="cluster-columns">
-        <HeadroomCard headroom={headroomOf(rows, layout)} />
+        <HeadroomCard headroom={headroomOf(rows, layout)} query={query} />
         {layout.brokers.length > 1 && <Losses layout={layout} />}
       </div>
       <div class="ui-grid">
-        {FIGURES.map((figure) => (
-          <PromqlChart
-            key={figure}
-            title={t.figures[figure]}
-            query={loadQueries[figure]}
-            unit={UNITS[figure]}
-            nameOf={({ instance = "" }) => instance}
-            heightPx={110}
-            pointsMax={120}
-            fromZero
-          />
-        ))}
+        {hasResponse &&
+          FIGURES.map((figure) => (
+            <PromqlChart
+              key={figure}
+              title={t.figures[figure]}
+              query={loadQueries[figure]}
+              unit={UNITS[figure]}
+              nameOf={({ instance = "" }) => instance}
+              heightPx={110}
+              pointsMax={120}
+              fromZero
+            />
+          ))}
       </div>
     </>
   );
@@ -97,12 +102,12 @@ function LoadTable({ rows }: { rows: readonly BrokerFigures[] }): VNode {
   return <Table label={t.load} columns={columns} rows={rows} rowKey={({ nodeId }) => nodeId} />;
 }
 
-function HeadroomCard({ headroom }: { headroom: Headroom | undefined }): VNode {
+function HeadroomCard({ headroom, query }: { headroom: Headroom | undefined; query: Query<unknown> }): VNode {
   const t = useMessages(messages);
   if (headroom === undefined)
     return (
       <Card title={t.headroom}>
-        <p class="muted">{t.noHeadroom}</p>
+        <Loaded query={query}>{() => <p class="muted">{t.noHeadroom}</p>}</Loaded>
       </Card>
     );
   const when = (days: number | undefined): string => {
@@ -130,6 +135,7 @@ function HeadroomCard({ headroom }: { headroom: Headroom | undefined }): VNode {
 function Losses({ layout }: { layout: ClusterLayout }): VNode {
   const t = useMessages(messages);
   const losses = useMachineLosses(layout);
+  const keyUnknown = usePermissions().mayAdminister ? t.unknown : t.forAdmins;
   const columns: Column<MachineLoss>[] = [
     {
       id: "machine",
@@ -166,7 +172,7 @@ function Losses({ layout }: { layout: ClusterLayout }): VNode {
       id: "key",
       title: t.key,
       cell: ({ hasOnlyKey }) =>
-        hasOnlyKey ? <Status tone="warning" label={t.onlyKey} /> : hasOnlyKey === false ? "–" : t.unknown,
+        hasOnlyKey ? <Status tone="warning" label={t.onlyKey} /> : hasOnlyKey === false ? "–" : keyUnknown,
     },
   ];
   return (

@@ -16,7 +16,7 @@ import {
 import { Argument, type Command } from "commander";
 import { fileAt } from "../backup-location.ts";
 import { connectBroker } from "../broker.ts";
-import { brokerFile, ownHosts } from "../broker-files.ts";
+import { brokerFile, withOwnHosts } from "../broker-files.ts";
 import { certifiedHostsIn } from "../certificate-names.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
@@ -95,7 +95,7 @@ async function init(options: BrokerOptions, nowMs: number): Promise<View> {
   const files: NewFile[] = [
     { name: "ca.pem", text: authority.certificate, isSecret: false },
     { name: "ca.key", text: privateKey, isSecret: true },
-    ...certified(authority, "broker", { role: "peer", name: nodeId, hosts: [...hosts, ...ownHosts], nowMs }),
+    ...certified(authority, "broker", { role: "peer", name: nodeId, hosts: withOwnHosts(hosts), nowMs }),
     ...certified(authority, "admin", { role: "admin", name: "admin", hosts: [], nowMs }),
     { name: "admin.token", text: `${text}\n`, isSecret: true },
     brokerFile({ nodeId, hosts, listen: options.listen, directory, join: [], isFirst: true }),
@@ -154,7 +154,7 @@ async function issue(role: string, name: string, options: IssueOptions, nowMs: n
   if (role !== "broker" && options.host !== undefined)
     throw new MonctlError("MONCTL_USAGE", `--host is for brokers only, not for the role ${role}`);
   const names = role === "broker" ? await renewedHosts(options.out, name, options) : undefined;
-  const hosts = names === undefined ? [] : [...names.hosts, ...ownHosts];
+  const hosts = names === undefined ? [] : withOwnHosts(names.hosts);
   if (existsSync(join(options.caDir, "ca.pem")) && !existsSync(join(options.caDir, "ca.key"))) {
     const renewal = `run monctl token join ${name}, and then here the monctl tls join that it prints, with --out ${shellWord(options.out)} --force`;
     throw new MonctlError(
@@ -235,7 +235,7 @@ async function enroll(
   const broker = await connectBroker(settings, { tls: { ca } }, { stop, now, trace: () => {} });
   try {
     const { certificate, peers } = await broker.enroll.enroll(
-      { joinToken: options.token, nodeId, hosts: [...hosts, ...ownHosts], publicKey, proof },
+      { joinToken: options.token, nodeId, hosts: withOwnHosts(hosts), publicKey, proof },
       broker.call,
     );
     const files: NewFile[] = [
@@ -339,7 +339,7 @@ function joiningFiles(
   const authority = checked(() => Authority.from(certificate, key));
   return [
     { name: "ca.pem", text: certificate, isSecret: false },
-    ...certified(authority, "broker", { role: "peer", name: nodeId, hosts: [...hosts, ...ownHosts], nowMs }),
+    ...certified(authority, "broker", { role: "peer", name: nodeId, hosts: withOwnHosts(hosts), nowMs }),
     brokerFile({ nodeId, hosts, listen, directory, join: peers, isFirst: false }),
   ];
 }

@@ -62,7 +62,7 @@ export interface MachineLoss {
   readonly keepsMajority: boolean;
   /** The targets of its agents that others of their group take over, and those that have no other agent. Undefined if not known. */
   readonly targets: { readonly moved: number; readonly unscraped: number } | undefined;
-  /** Whether no other broker has the CA's key; undefined if not known. */
+  /** Whether no other broker that responds has the CA's key; undefined if not known. */
   readonly hasOnlyKey: boolean | undefined;
 }
 
@@ -75,9 +75,7 @@ export function machineLossesOf(
   others: {
     readonly nowMs: number;
     readonly scrapers?: readonly Scraper[] | undefined;
-    readonly signers?:
-      | { readonly nodeIds: readonly string[]; readonly silentNodeIds: readonly string[] }
-      | undefined;
+    readonly signers?: { readonly nodeIds: readonly string[] } | undefined;
   },
 ): MachineLoss[] {
   const { nowMs, signers } = others;
@@ -110,7 +108,7 @@ export function machineLossesOf(
         copies === undefined ? undefined : Math.max(0, copies - gone.filter(({ hasData }) => hasData).length),
       keepsMajority: 2 * (voters(brokers) - voters(gone)) > voters(brokers),
       targets: scrapers && targets,
-      hasOnlyKey: hasOnlyKey && signers!.silentNodeIds.length > 0 ? undefined : hasOnlyKey,
+      hasOnlyKey,
     };
   });
 }

@@ -97,7 +97,7 @@ it("names the targets that would stop, and the only key", () => {
     machineLossesOf(layout(2, three), {
       nowMs: 1_000_000,
       scrapers,
-      signers: { nodeIds: ["a"], silentNodeIds: [] },
+      signers: { nodeIds: ["a"] },
     }),
   ).toMatchObject([
     { targets: { moved: 5, unscraped: 0 }, hasOnlyKey: true },

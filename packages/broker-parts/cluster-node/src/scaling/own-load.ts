@@ -36,6 +36,8 @@ export class OwnLoad {
   /** The CPU time of all threads, and the time for which the main thread was busy, in milliseconds. */
   readonly #processor = new RollingRate(windowMs);
   readonly #mainThread = new RollingRate(windowMs);
+  /** The CPU time of the main thread. Unlike its busy time, this leaves out stalls and the time of other processes. */
+  readonly #mainThreadCpu = new RollingRate(windowMs);
   #readings = 0;
   /** Every ping from a peer asks for the message, and measuring it reads several files, so it is kept until the next reading. */
   #message: LoadMessage | undefined;
@@ -59,6 +61,12 @@ export class OwnLoad {
       "mon_cpu_utilization_ratio",
       "CPU use over the last minute: that of all cores or that of the main thread, whichever is higher.",
       () => this.cpu ?? 0,
+    );
+    addGauge(
+      registry,
+      "mon_cpu_time_ratio",
+      "CPU time over the last minute, without the time spent waiting for a core: that of the main thread, or that of all cores if higher.",
+      () => this.#shareWith(this.#mainThreadCpu) ?? 0,
     );
     addGauge(
       registry,
@@ -91,16 +99,24 @@ export class OwnLoad {
    * use only one core, so a broker is saturated when that thread is always busy.
    */
   get cpu(): number | undefined {
+    return this.#shareWith(this.#mainThread);
+  }
+
+  #shareWith(mainThread: RollingRate): number | undefined {
     if (this.#readings < readingsMin) return undefined;
     const ofMachine = this.#processor.perSecond / 1_000 / availableParallelism();
-    return Math.min(1, Math.max(ofMachine, this.#mainThread.perSecond / 1_000));
+    return Math.min(1, Math.max(ofMachine, mainThread.perSecond / 1_000));
   }
 
   #read(): void {
     const nowMs = performance.now();
     const { user, system } = process.cpuUsage();
     this.#processor.read((user + system) / 1_000, nowMs);
-    this.#mainThread.read(performance.eventLoopUtilization().active, nowMs);
+    const busyMs = performance.eventLoopUtilization().active;
+    this.#mainThread.read(busyMs, nowMs);
+    // Node has this function since 22.19.
+    const thread = process.threadCpuUsage?.();
+    this.#mainThreadCpu.read(thread === undefined ? busyMs : (thread.user + thread.system) / 1_000, nowMs);
     this.#readings++;
     this.#message = undefined;
   }

@@ -334,6 +334,8 @@ async function* maskingErrors<T>(
 /** Logs an unexpected error, and hides it from the caller. */
 function maskedError({ logger }: RpcOptions, method: string, error: unknown): ConnectError {
   if (error instanceof ConnectError) return error;
+  if (error instanceof Error && "code" in error && error.code === "ERR_STREAM_DESTROYED")
+    return new ConnectError("the client has closed the connection", Code.Canceled);
   logger.error({ method, err: error }, "a call failed unexpectedly");
   return new ConnectError("internal error", Code.Internal);
 }

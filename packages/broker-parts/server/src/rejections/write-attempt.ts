@@ -25,6 +25,7 @@ export function isMisdirectedWrite(request: NodeRequest): boolean {
   // A generated client does not mistype a path, but may call a method of a newer broker.
   if (method !== "POST" || "connect-protocol-version" in headers) return false;
   const path = pathOf(request);
+  if (path.startsWith("/mon.v1.") && !path.startsWith("/mon.v1.MonitorService/")) return false;
   const hasSamples = /^application\/(x-protobuf|json|x-ndjson)/i.test(headers["content-type"] ?? "");
   return path.endsWith("/v1/metrics") || (hasSamples && !/\/(traces|logs|profiles|read)$/.test(path));
 }
