@@ -190,13 +190,21 @@ describe("findings", () => {
     ],
     [
       "a broker whose disk is full",
-      inCluster({ members: [member("a", { takesReports: false }), member("b", { takesReports: false })] }),
+      inCluster({ members: [member("a"), member("b", { takesReports: false })] }),
       ["notice: broker b stores nothing for now: other brokers store the reports meanwhile"],
     ],
+    ...(["shared", "local"] as const).map((scope): [string, Partial<HealthFacts>, string[]] => [
+      `no other broker that stores reports, when all ${scope} stores are full`,
+      {
+        store: { damage: [], unavailable: "the store is full" },
+        ...inCluster({ scope, members: ["a", "b", "c"].map((id) => member(id, { takesReports: false })) }),
+      },
+      ["critical: the store is full: reports are refused", "notice: brokers b and c store nothing for now"],
+    ]),
     [
       "hosts that too few brokers are there for",
       inCluster({ refusedShare: 0.2 }),
-      ["critical: 20 % of the reports are refused: too few brokers answer to store them"],
+      ["critical: 20 % of the reports are refused: too few brokers can store them"],
     ],
     [
       "a dead broker whose copies were replaced, and not one that has left on request",

@@ -69,8 +69,16 @@ const silent: Check = ({ members }) => {
   });
 };
 
-const refusing: Check = ({ members }) => {
-  const refusers = members.filter(
+/** Whether some member is known to store reports, and none are refused for a lack of brokers. */
+export function storesAllReports({ members, refusedShare }: ClusterFacts): boolean {
+  return (
+    refusedShare === 0 &&
+    members.some((member) => member.state === "active" && member.takesReports && !isSilent(member))
+  );
+}
+
+const refusing: Check = (cluster) => {
+  const refusers = cluster.members.filter(
     (member) =>
       member.state === "active" &&
       member.silentMs !== undefined &&
@@ -82,7 +90,7 @@ const refusing: Check = ({ members }) => {
   const ids = refusers.map(({ nodeId }) => nodeId);
   return about("broker_refusing", "notice", ids, {
     summary: `${brokersText(ids)} ${ids.length === 1 ? "stores" : "store"} nothing for now`,
-    meaning: "other brokers store the reports meanwhile",
+    meaning: storesAllReports(cluster) ? "other brokers store the reports meanwhile" : "",
     remedy: `\`monctl status --broker ${refusers[0]!.agentAddress}\` says why`,
   });
 };

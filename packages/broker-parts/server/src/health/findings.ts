@@ -2,7 +2,7 @@ import { lengthOfTime } from "@mon/runtime";
 import { limitText } from "../ports/connection-limiter.ts";
 import { withAlerts } from "./alert-findings.ts";
 import { backupFindings } from "./backup-findings.ts";
-import { clusterFindings } from "./cluster-findings.ts";
+import { clusterFindings, storesAllReports } from "./cluster-findings.ts";
 import type { CertificateFacts, ClusterFacts, ConfigFacts, HealthFacts, StoreFacts } from "./facts.ts";
 import { type Finding, type FindingKind, severities } from "./finding.ts";
 import { haFindings } from "./ha-findings.ts";
@@ -69,7 +69,12 @@ function storeFindings(
   cluster: ClusterFacts | undefined,
 ): Finding[] {
   // Where brokers share a store, no other broker can store a report elsewhere.
-  const hasOthers = cluster?.scope === "local" && cluster.members.length > 1;
+  const hasOthers =
+    cluster?.scope === "local" &&
+    storesAllReports({
+      ...cluster,
+      members: cluster.members.filter(({ nodeId }) => nodeId !== cluster.nodeId),
+    });
   const away: Finding = {
     kind: "store_unavailable",
     severity: "critical",
