@@ -1,8 +1,9 @@
-import { fragmentFromSamples, Kind } from "@mon/store";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { allTime, fragmentFromSamples, Kind } from "@mon/store";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { collect } from "../../../tools/harness/collect.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { RedisStore } from "../src/index.ts";
+import { PlainRedisStore, RedisStore } from "../src/index.ts";
 import { registerScript } from "../src/write/scripts.ts";
 import { admin, batch, open, optionsOf, send, serverAt, textOf } from "./support/servers.ts";
 
@@ -60,6 +61,44 @@ test("a replica that hangs holds up one read, and not those after it", async () 
     replica.signal("SIGCONT");
   }
 });
+
+test.each([
+  ["packed", RedisStore],
+  ["plain", PlainRedisStore],
+])(
+  "the %s layout does not wait for a replica that has been silent for longer than the allowed lag",
+  async (layout, Store) => {
+    // The test fails if a read waits for this timeout.
+    await using store = new Store({
+      servers: { ...optionsOf(deployment), commandTimeoutMs: 600_000 },
+      now: Date.now,
+      options: { prefix: layout, copies: 3 },
+    });
+    await store.open();
+    await store.write([fragmentFromSamples("a", Date.now(), [{ name: "v", value: 1 }])]);
+    const ageMsMax = 3_000;
+    const readFromReplicas = async (): Promise<void> => {
+      for (let i = 0; i < 4; i++) {
+        await until("a read from a replica", async () => {
+          const slices = await collect(store.read({ hostId: "a", ...allTime, ageMsMax }));
+          expect(slices.flatMap(({ columns }) => columns)).toHaveLength(1);
+          return slices.some(({ ageMs = 0 }) => ageMs > 0);
+        });
+      }
+    };
+    await readFromReplicas();
+    const frozen = deployment.servers[1]!;
+    frozen.signal("SIGSTOP");
+    onTestFinished(() => void frozen.signal("SIGCONT"));
+    // The store receives the replies that were already sent before the clock advances.
+    await admin(deployment.servers[0]!, "PING");
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + ageMsMax + 1);
+    onTestFinished(() => clock.mockRestore());
+    await readFromReplicas();
+    frozen.signal("SIGCONT");
+  },
+);
 
 test("a replica's age is that of its data, though it hears from its primary all the time", async () => {
   const servers = await open(deployment);

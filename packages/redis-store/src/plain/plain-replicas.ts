@@ -38,7 +38,9 @@ export class PlainReplicas {
       batchOf(this.#keys.untaggedKeyOf(command) ?? hostId, [command]),
     );
     const servers = await this.#open();
-    const outcomes = await servers?.read(batches, { from: "replica" }).catch(() => undefined);
+    const outcomes = await servers
+      ?.read(batches, { from: "replica", silentMsMax: ageMsMax })
+      .catch(() => undefined);
     let ageMs = 0;
     const replies = commands.map((_, i) => {
       const outcome = outcomes?.[i];

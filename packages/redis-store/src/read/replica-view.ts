@@ -36,6 +36,7 @@ export class ReplicaView implements ReadServers {
       ...options,
       from: "replica",
       prefer: this.#replica,
+      silentMsMax: this.#ageMsMax,
     });
     for (const outcome of outcomes) {
       if (outcome.error !== undefined) continue;

@@ -159,10 +159,10 @@ class RedisServers implements Servers {
 
   async read(
     batches: readonly ReadBatch[],
-    { signal, from = "primary", prefer }: ReadOptions = {},
+    { signal, from = "primary", ...choice }: ReadOptions = {},
   ): Promise<readonly ReadOutcome[]> {
     return await this.#unlessAborted<ReadOutcome>(signal, batches, async () => {
-      if (from === "replica") return await this.#replicaReader.read(batches, prefer);
+      if (from === "replica") return await this.#replicaReader.read(batches, choice);
       const outcomes = await this.#reader.dispatch(batches);
       return outcomes.map((outcome) =>
         outcome.error === undefined

@@ -4,9 +4,10 @@ import type { ServerAddress } from "../wire/link.ts";
 import type { Reply } from "../wire/reply.ts";
 import { type Info, infoFrom, isReplica } from "./inspection.ts";
 import { PrimaryProgress } from "./primary-progress.ts";
+import { ReplicaProbe } from "./replica-probe.ts";
 import { stateErrorIn } from "./reply-faults.ts";
 import { nameOf, type ServerLinks } from "./server-links.ts";
-import type { ReadBatch, ReadOutcome, SlotOutcome } from "./servers.ts";
+import type { ReadBatch, ReadOptions, ReadOutcome, SlotOutcome } from "./servers.ts";
 import type { Shard } from "./topology.ts";
 
 export interface ReplicaReaderDeps {
@@ -14,6 +15,8 @@ export interface ReplicaReaderDeps {
   readonly linksTo: (replica: ServerAddress) => ServerLinks;
   readonly readPrimary: (batches: readonly ReadBatch[]) => Promise<readonly SlotOutcome[]>;
 }
+
+type ReplicaChoice = Pick<ReadOptions, "prefer" | "silentMsMax">;
 
 const info = new CommandWriter().begin(2).text("INFO").text("replication").take();
 
@@ -35,14 +38,15 @@ interface Watched {
 export class ReplicaReader {
   readonly #deps: ReplicaReaderDeps;
   readonly #watched = new Map<string, Watched>();
+  readonly #probes = new WeakMap<ServerLinks, ReplicaProbe>();
   #turn = 0;
 
   constructor(deps: ReplicaReaderDeps) {
     this.#deps = deps;
   }
 
-  /** @param prefer - the name of the replica to try first; it is ignored for shards that do not have this replica */
-  async read(batches: readonly ReadBatch[], prefer?: string): Promise<ReadOutcome[]> {
+  /** The preferred replica is ignored for shards that do not have it. */
+  async read(batches: readonly ReadBatch[], choice: ReplicaChoice = {}): Promise<ReadOutcome[]> {
     const outcomes = new Array<ReadOutcome>(batches.length);
     const shards = new Map<Shard | undefined, number[]>();
     for (const [i, { slot }] of batches.entries()) {
@@ -56,7 +60,7 @@ export class ReplicaReader {
         const answers = await this.#readShard(
           shard,
           indices.map((i) => batches[i]!),
-          prefer,
+          choice,
         );
         for (const [nth, i] of indices.entries()) outcomes[i] = answers[nth]!;
       }),
@@ -67,20 +71,41 @@ export class ReplicaReader {
   async #readShard(
     shard: Shard | undefined,
     batches: readonly ReadBatch[],
-    prefer: string | undefined,
+    { prefer, silentMsMax }: ReplicaChoice,
   ): Promise<ReadOutcome[]> {
     const replicas = shard?.replicas ?? [];
     const preferred = replicas.findIndex((replica) => nameOf(replica) === prefer);
     const turn = preferred < 0 ? this.#turn++ : preferred;
-    const progress = replicas.length > 0 ? await this.#progressOf(shard!, batches[0]!.slot) : undefined;
+    const { slot } = batches[0]!;
+    const [progress] = await Promise.all([
+      replicas.length > 0 ? this.#progressOf(shard!, slot) : undefined,
+      silentMsMax === undefined ? undefined : this.#probe(replicas, slot, silentMsMax),
+    ]);
     for (let i = 0; i < replicas.length; i++) {
-      const answers = await this.#ask(replicas[(turn + i) % replicas.length]!, batches, progress!);
+      const links = this.#deps.linksTo(replicas[(turn + i) % replicas.length]!);
+      if (silentMsMax !== undefined && !this.#probeOf(links).hasRespondedWithin(silentMsMax)) continue;
+      const answers = await this.#ask(links, batches, progress!);
       if (answers !== undefined) return answers;
     }
     const outcomes = await this.#deps.readPrimary(batches);
     return outcomes.map((outcome) =>
       outcome.error === undefined ? { replies: outcome.replies, ageMs: 0 } : outcome,
     );
+  }
+
+  /** Probes replicas in the background. If all have been silent for too long, it waits for the first that responds. */
+  async #probe(replicas: readonly ServerAddress[], slot: number, silentMsMax: number): Promise<void> {
+    const all = replicas.map((replica) => this.#deps.linksTo(replica));
+    const responses = all.map((links) => this.#probeOf(links).run(() => this.#exchange(links, slot, [])));
+    if (all.some((links) => this.#probeOf(links).hasRespondedWithin(silentMsMax))) return;
+    const ended = Promise.all(responses);
+    await Promise.race([ended, ...responses.map(async (response) => (await response) || ended)]);
+  }
+
+  #probeOf(links: ServerLinks): ReplicaProbe {
+    const probe = this.#probes.get(links) ?? new ReplicaProbe();
+    this.#probes.set(links, probe);
+    return probe;
   }
 
   /** Returns a primary's replication progress, which is at most a second old unless the primary does not respond. */
@@ -115,24 +140,12 @@ export class ReplicaReader {
 
   /** Reads from one replica. Returns undefined if the replica cannot serve all batches or its lag is unknown. */
   async #ask(
-    replica: ServerAddress,
+    links: ServerLinks,
     batches: readonly ReadBatch[],
     progress: PrimaryProgress,
   ): Promise<ReadOutcome[] | undefined> {
-    const links = this.#deps.linksTo(replica);
-    const lane = links.laneOf(batches[0]!.slot);
-    // Wait only for the first attempt to connect. Once a replica has failed, the read moves on to the next one.
-    if (lane.failure === undefined) await lane.attempt;
-    // INFO goes first, so the data that follows is at least as new as the offset that it reports.
-    const commands = Buffer.concat([info, ...batches.map((batch) => batch.commands)]);
-    const count = batches.reduce((sum, batch) => sum + batch.count, 1);
-    let replies: readonly Reply[];
-    try {
-      replies = (await links.exchange(lane, commands, count)).replies;
-    } catch {
-      // The caller tries the next server. The connection statistics and the circuit breaker record the failure.
-      return undefined;
-    }
+    const replies = await this.#exchange(links, batches[0]!.slot, batches);
+    if (replies === undefined) return undefined;
     const stateError = stateErrorIn(replies, 0, replies.length);
     const fields = fieldsOf(replies[0]!);
     const ageMs = fields && isReplica(fields) ? progress.ageOf(fields, performance.now()) : undefined;
@@ -143,6 +156,24 @@ export class ReplicaReader {
       at += count;
       return { replies: own, ageMs, replica: links.name };
     });
+  }
+
+  /** Returns a replica's replies to INFO and to the batches, or undefined if it has not responded. */
+  async #exchange(
+    links: ServerLinks,
+    slot: number,
+    batches: readonly ReadBatch[],
+  ): Promise<readonly Reply[] | undefined> {
+    const lane = links.laneOf(slot);
+    // Wait only for the first attempt to connect. Once a replica has failed, the read moves on to the next one.
+    if (lane.failure === undefined) await lane.attempt;
+    // INFO goes first, so the data that follows is at least as new as the offset that it reports.
+    const commands = Buffer.concat([info, ...batches.map((batch) => batch.commands)]);
+    const count = batches.reduce((sum, batch) => sum + batch.count, 1);
+    // After a failure, the caller tries the next server. The connection statistics and the circuit breaker record it.
+    const exchange = await links.exchange(lane, commands, count).catch(() => undefined);
+    this.#probeOf(links).note(exchange !== undefined);
+    return exchange?.replies;
   }
 }
 

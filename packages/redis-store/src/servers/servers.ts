@@ -85,6 +85,8 @@ export interface ReadOptions extends CallOptions {
   readonly from?: "primary" | "replica";
   /** The name of the replica to try first. Without it, replicas are used in round-robin order. */
   readonly prefer?: string | undefined;
+  /** Replicas that have not responded for this many milliseconds are skipped. By default none is. */
+  readonly silentMsMax?: number;
 }
 
 export interface CallOptions {
