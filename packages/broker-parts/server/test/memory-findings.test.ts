@@ -40,6 +40,13 @@ describe("the memory of Redis", () => {
     );
   });
 
+  it("keeps the notice about one server beside the warning about another", () => {
+    expect(linesOf([server("a", 90, 100), server("b", 10, 20)], [rule(10, 1_000)])).toEqual([
+      "warning: redis at a uses 90% of its maxmemory of 100 MiB, and is forecast to reach it on 2027-01-02",
+      "notice: redis at b uses 50% of its maxmemory of 20 MiB, and is forecast to reach it on 2027-01-11",
+    ]);
+  });
+
   it("is a warning from 90%, also without a forecast, until the server refuses writes", () => {
     expect(linesOf([server("a", 89, 100)], undefined)).toEqual([]);
     expect(linesOf([server("a", 90, 100)], undefined)).toEqual([

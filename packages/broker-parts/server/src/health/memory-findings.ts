@@ -1,5 +1,5 @@
 import type { MemoryFacts } from "./facts.ts";
-import type { Finding } from "./finding.ts";
+import type { Finding, Severity } from "./finding.ts";
 
 type Growth = NonNullable<MemoryFacts["growth"]>;
 
@@ -7,7 +7,16 @@ const day = 86_400_000;
 /** The share of `maxmemory` from which a server gets a warning. The starter rule `MonRedisFull` has the same. */
 const warningShare = 0.9;
 
-/** Returns one finding for the server that is fullest, or else for the one that is forecast to be full first. */
+interface LimitedServer {
+  readonly name: string;
+  readonly bytesMax: number;
+  /** The share of `maxmemory` that is used. */
+  readonly share: number;
+  /** The days until it is forecast to be full, or infinity. */
+  readonly days: number;
+}
+
+/** Returns a warning about the servers that are nearly full, and a notice about the others that are forecast to become full. */
 export function memoryFindings({ servers, growth = [] }: MemoryFacts, nowMs: number): Finding[] {
   const usedBytes = servers.reduce((sum, { bytes }) => sum + bytes, 0);
   // A server that refuses writes has its own finding.
@@ -21,8 +30,18 @@ export function memoryFindings({ servers, growth = [] }: MemoryFacts, nowMs: num
       days: daysToGrow(growth, ((bytesMax - bytes) * usedBytes) / bytes),
     }));
   const nearlyFull = limited.filter(({ share }) => share >= warningShare).sort((a, b) => b.share - a.share);
-  const filling = limited.filter(({ days }) => Number.isFinite(days)).sort((a, b) => a.days - b.days);
-  const [first, ...others] = nearlyFull.length > 0 ? nearlyFull : filling;
+  const filling = limited
+    .filter(({ share, days }) => share < warningShare && Number.isFinite(days))
+    .sort((a, b) => a.days - b.days);
+  return [...aboutFirst(nearlyFull, "warning", nowMs), ...aboutFirst(filling, "notice", nowMs)];
+}
+
+/** Describes the first of some servers, and counts the others. */
+function aboutFirst(
+  [first, ...others]: readonly LimitedServer[],
+  severity: Severity,
+  nowMs: number,
+): Finding[] {
   if (first === undefined) return [];
   const { name, bytesMax, share, days } = first;
   const date = Number.isFinite(days) ? new Date(nowMs + days * day).toISOString().slice(0, 10) : undefined;
@@ -32,7 +51,7 @@ export function memoryFindings({ servers, growth = [] }: MemoryFacts, nowMs: num
   return [
     {
       kind: "store_filling",
-      severity: nearlyFull.length > 0 ? "warning" : "notice",
+      severity,
       summary: `redis at ${name}${more} uses ${Math.floor(100 * share)}% of its maxmemory of ${limit}${forecast}`,
       meaning: "a full server refuses reports, or deletes data if it has an eviction policy",
       remedy: "raise maxmemory or lower store.retentionMs; monctl usage shows what takes the space",
