@@ -16,8 +16,8 @@ const run = (...args: string[]): Promise<Finished> =>
   runToEnd([...args, "--broker", broker.url], { now: dataStartMs + 60_000 });
 
 describe("cluster", () => {
-  it("shows the members, as cluster members does", async () => {
-    const { code, stdout } = await run("cluster");
+  it("shows the members after the load, and cluster members shows only them", async () => {
+    const { code, stdout } = await run("cluster", "members");
     expect(code).toBe(0);
     const address = new URL(broker.url).host;
     expect(stdout.split("\n").map((line) => line.split(/ {2,}/))).toEqual([
@@ -26,7 +26,9 @@ describe("cluster", () => {
       ["b2", "active", "1m ago", "alive", "0.1.0", "east", "1", address, "b2.example:7401"],
       [""],
     ]);
-    expect((await run("cluster", "members")).stdout).toBe(stdout);
+    const all = (await run("cluster")).stdout;
+    expect(all).toMatch(/^BROKER +SAMPLES.S.*Headroom: not known, because a request failed/s);
+    expect(all.endsWith(stdout)).toBe(true);
     expect(JSON.parse((await run("cluster", "--json")).stdout)).toMatchObject({
       clusterId: "c1",
       store: "shared",

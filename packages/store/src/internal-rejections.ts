@@ -126,7 +126,7 @@ export const rejectionCauses: ReadonlyMap<string, RejectionAdvice> = new Map(
     ),
     duplicate_series: rejected(
       "duplicate series in a report",
-      "distinguish the samples by a label, or send one of them",
+      "distinguish the samples by a label, or send one of them; for OpenTelemetry, see otlp.streamLabels",
     ),
     series_limit: rejected(
       "too many series",

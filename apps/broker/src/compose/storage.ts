@@ -71,6 +71,7 @@ export function composeStorage(
       recordDelete: (deletion, apply) => storeNode.deletes.record(deletion, apply),
       watchHub,
       stored,
+      receivedCopies: (fragments) => collisions.inspectCopies(fragments),
       budget: peerBudget,
       isOverloaded,
       knownNow: knownClock.now,

@@ -39,6 +39,14 @@ export const intakeRules: readonly StarterRule[] = [
     summary: `broker {{ $labels.instance }} stores and marks samples from {{ $labels.sender }} ${advice("marked")}`,
   },
   {
+    // Only the brokers that receive or store a series notice this, and the alert tells the others.
+    alert: "MonSeriesShared",
+    expr: "mon_intake_series_shared > 0",
+    severity: "info",
+    summary:
+      "broker {{ $labels.instance }} sees several senders in one series of {{ $labels.sender }}, so its rates are wrong: give each a label of its own; in OpenTelemetry, set service.instance.id, or add start_time to otlp.streamLabels",
+  },
+  {
     alert: "MonAcksSlow",
     expr: "histogram_quantile(0.95, sum by (instance, le) (rate(mon_intake_ack_duration_seconds_bucket[5m]))) > 1",
     for: "5m",

@@ -1,4 +1,4 @@
-import { minute, rising, type Scenario } from "./scenario.ts";
+import { minute, rising, type Scenario, steady } from "./scenario.ts";
 
 /** The gauges of a sender whose writes all fail from the start of the scenario. */
 function rejections(effect: string, reason: string): Scenario["series"] {
@@ -28,7 +28,7 @@ export const intakeScenarios: readonly Scenario[] = [
     summaries: [
       [
         60,
-        "broker b1 rejects samples from shop (delta temporality): set the exporter's temporality to cumulative",
+        "broker b1 rejects samples from shop (delta temporality): set the exporter's temporality to cumulative, or set otlp.nativeDeltas",
       ],
     ],
   },
@@ -40,6 +40,17 @@ export const intakeScenarios: readonly Scenario[] = [
       [
         60,
         "broker b1 stores and marks samples from shop (outlier): check the sensor, or widen the metric's range in intake.ranges",
+      ],
+    ],
+  },
+  {
+    alert: "MonSeriesShared",
+    series: { 'mon_intake_series_shared{sender="shop"}': steady(0, 1) },
+    firesMs: 0,
+    summaries: [
+      [
+        1,
+        "broker b1 sees several senders in one series of shop, so its rates are wrong: give each a label of its own; in OpenTelemetry, set service.instance.id, or add start_time to otlp.streamLabels",
       ],
     ],
   },

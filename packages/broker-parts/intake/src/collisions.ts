@@ -27,6 +27,11 @@ export interface Collision {
   readonly explanation?: { readonly how: string; readonly remedy: string };
 }
 
+interface Noticed {
+  readonly collision: Collision;
+  readonly atMs: number;
+}
+
 const alternation: NonNullable<Collision["explanation"]> = {
   how: "as a counter that keeps falling and returning to its earlier value",
   remedy:
@@ -40,6 +45,8 @@ const bytesPerSecond = 2_000_000;
 const seriesLengthMax = 200;
 /** How long a collision whose cause is known is reported in preference to later ones. */
 const explainedMs = 120_000;
+/** The number of hosts whose shared series are remembered, and for how long. */
+const shared = { hostsMax: 64, ageMsMax: 600_000 } as const;
 
 /** Two views for converting bits to a double. */
 const double = new Float64Array(1);
@@ -61,7 +68,9 @@ export class Collisions {
   readonly #values = new Float64Array(this.#keys.buffer);
   readonly #counters = new AlternatingCounters();
   #count = 0;
-  #last: { readonly collision: Collision; readonly atMs: number } | undefined;
+  #last: Noticed | undefined;
+  /** The latest series of each host that several senders write in turn. */
+  readonly #shared = new Map<string, Noticed>();
   #secondStartMs = Number.NEGATIVE_INFINITY;
   #bytesSeen = 0;
   #bytesCompared = 0;
@@ -85,6 +94,18 @@ export class Collisions {
     return last !== undefined && this.#monotonicNow() - last.atMs < ageMsMax ? last.collision : undefined;
   }
 
+  /** One series of each host that several senders have lately written in turn. */
+  get sharedSeries(): Collision[] {
+    this.#forgetShared();
+    return Array.from(this.#shared.values(), ({ collision }) => collision);
+  }
+
+  #forgetShared(): void {
+    const nowMs = this.#monotonicNow();
+    for (const [hostId, { atMs }] of this.#shared)
+      if (nowMs - atMs >= shared.ageMsMax) this.#shared.delete(hostId);
+  }
+
   /** Counts the samples that were rejected because their report had the series twice. */
   addRejections(rejections: readonly Rejection[]): void {
     for (const { reason, hostId, name } of rejections)
@@ -93,6 +114,15 @@ export class Collisions {
 
   /** Compares fragments with earlier ones. A fragment may be given more than once. */
   inspect(fragments: readonly Fragment[]): void {
+    this.#inspect(fragments, true);
+  }
+
+  /** Looks for alternating counters in the copies from other brokers. Those brokers compare the samples of one timestamp themselves. */
+  inspectCopies(fragments: readonly Fragment[]): void {
+    this.#inspect(fragments, false);
+  }
+
+  #inspect(fragments: readonly Fragment[], comparesValues: boolean): void {
     this.#adjustShare();
     const threshold = this.#share * 2 ** 32;
     for (const fragment of fragments) {
@@ -103,7 +133,7 @@ export class Collisions {
       if (this.#bytesCompared > 2 * bytesPerSecond || isUnlistedHost(fragment.hostId)) continue;
       if (this.#isShared(fragment.hostId)) continue;
       this.#bytesCompared += sizeOfSamples(fragment);
-      this.#compare(fragment);
+      this.#compare(fragment, comparesValues);
     }
   }
 
@@ -116,7 +146,7 @@ export class Collisions {
     this.#bytesSeen = this.#bytesCompared = 0;
   }
 
-  #compare(fragment: Fragment): void {
+  #compare(fragment: Fragment, comparesValues: boolean): void {
     const { hostId, timestampMs } = fragment;
     const { count, hashes, words } = hashedSamplesOf(fragment);
     const timeFirst = mixFirst(0, timestampMs | 0);
@@ -138,7 +168,7 @@ export class Collisions {
       const hasInstance = (hashes[at + 2]! & 1) === 1;
       const first = mixFirst(hasInstance ? timeFirst : hostFirst, hashes[at]!);
       const second = mixSecond(hasInstance ? timeSecond : hostSecond, hashes[at + 1]!);
-      const other = this.#remember(first, second, value);
+      const other = comparesValues ? this.#remember(first, second, value) : undefined;
       const alternates =
         hashes[at + 2] === instanceCounterWord &&
         this.#counters.add(hashes[at]!, hashes[at + 1]!, timestampMs, value, this.#secondStartMs);
@@ -171,10 +201,24 @@ export class Collisions {
   /** Counts a collision. Protocols also call this for collisions that they detect themselves. */
   add(collision: Collision): void {
     this.#count++;
-    // A protocol knows the cause of a collision, and the store then detects the same one without it.
-    const isExplained = (one: Collision | undefined): boolean =>
-      (one?.explanation ?? alternation) !== alternation;
-    if (!isExplained(collision) && isExplained(this.recent(explainedMs))) return;
-    this.#last = { collision, atMs: this.#monotonicNow() };
+    const noticed = { collision, atMs: this.#monotonicNow() };
+    if (replaces(noticed, this.#last)) this.#last = noticed;
+    if (collision.explanation === undefined) return;
+    const known = this.#shared.get(collision.hostId);
+    if (known === undefined) this.#forgetShared();
+    if (known === undefined ? this.#shared.size < shared.hostsMax : replaces(noticed, known))
+      this.#shared.set(collision.hostId, noticed);
   }
+}
+
+/** A protocol knows the cause of a collision, and the store then detects the same one without it. */
+function replaces(later: Noticed, earlier: Noticed | undefined): boolean {
+  const isExplained = ({ collision }: Noticed): boolean =>
+    (collision.explanation ?? alternation) !== alternation;
+  return (
+    earlier === undefined ||
+    isExplained(later) ||
+    !isExplained(earlier) ||
+    later.atMs - earlier.atMs >= explainedMs
+  );
 }

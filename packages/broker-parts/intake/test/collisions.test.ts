@@ -71,3 +71,17 @@ it.each([
   expect(collisions.count).toBe(count);
   expect(collisions.recent(1)?.explanation?.how.includes("keeps falling") ?? false).toBe(count > 0);
 });
+
+it("keeps a shared series of each host, so that a busy one does not hide the others", () => {
+  let nowMs = 0;
+  const collisions = new Collisions(() => nowMs);
+  const explanation = { how: "from two senders", remedy: "separate them" };
+  const hosts = () => collisions.sharedSeries.map(({ hostId }) => hostId);
+  collisions.add({ hostId: "quiet", series: "a", explanation });
+  collisions.add({ hostId: "other", series: "b" });
+  nowMs = 1;
+  for (const series of ["c", "d"]) collisions.add({ hostId: "busy", series, explanation });
+  expect(hosts()).toEqual(["quiet", "busy"]);
+  nowMs = 600_000;
+  expect(hosts()).toEqual(["busy"]);
+});

@@ -12,7 +12,7 @@ import type {
 import type { CatalogueServer, PartsRequest, Receipt, ReplicaServer } from "@mon/replication";
 import type { CopyShares } from "@mon/replication/internal";
 import { matchersOf } from "@mon/rpc";
-import type { MetricStore } from "@mon/store";
+import type { Fragment, MetricStore } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import type { DictionaryStore } from "@mon/store/internal";
 import { answerRead } from "../legacy/read-replicas.ts";
@@ -224,6 +224,8 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
 export interface CopyReceiver extends Pick<ReplicaServiceDeps, "server" | "budget"> {
   /** The store, if it has dictionaries. Other brokers may then send slots instead of labels. */
   readonly dictionaries?: DictionaryStore | undefined;
+  /** Called with the copies after they have been written. */
+  readonly receivedCopies?: ((fragments: readonly Fragment[]) => void) | undefined;
 }
 
 /** The slots of each stream, by the context of its call. */
@@ -235,7 +237,13 @@ const slotsOfStreams = new WeakMap<HandlerContext, ReceivedSlots>();
  * @throws {ConnectError} RESOURCE_EXHAUSTED when there is no room for them, PERMISSION_DENIED unless a member calls
  */
 export async function storeCopies(
-  { server, budget, dictionaries, gate }: CopyReceiver & { readonly gate: WatchedDeps["gate"] },
+  {
+    server,
+    budget,
+    dictionaries,
+    receivedCopies,
+    gate,
+  }: CopyReceiver & { readonly gate: WatchedDeps["gate"] },
   { caller, fragments: messages, slotFragments }: WriteReplicasRequest,
   context: HandlerContext,
 ): Promise<MessageInitShape<typeof WriteReplicasResponseSchema>> {
@@ -249,6 +257,7 @@ export async function storeCopies(
   const reply = await withRoom(budget, fragments, () => server.write({ epoch, fragments }));
   const status = statusMessage(reply);
   if (reply.status !== "ok") return { status };
+  receivedCopies?.(fragments);
   return { status, fates: fateMessages(reply.value), mapped: slots.learn(messages) };
 }
 

@@ -88,6 +88,8 @@ export interface ReplicationDeps {
   readonly watchHub: WatchHub;
   /** Called with the reports whose write this broker has coordinated successfully. */
   readonly stored: (fragments: readonly Fragment[]) => void;
+  /** Called with the copies that this broker has written for other coordinators. */
+  readonly receivedCopies?: ((fragments: readonly Fragment[]) => void) | undefined;
   /** The memory budget for data from other brokers, which is separate from that for agents. */
   readonly budget: ByteBudget;
   readonly retentionMs: () => number;
@@ -184,7 +186,12 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       lostData: () => [...this.#lostData(), ...(deps.losses?.ledger.ofFormerStores ?? [])],
     });
     this.#server = server;
-    this.receiver = { server, budget, dictionaries: hasDictionaries(store) ? store : undefined };
+    this.receiver = {
+      server,
+      budget,
+      dictionaries: hasDictionaries(store) ? store : undefined,
+      receivedCopies: deps.receivedCopies,
+    };
     const catalogueServer = new CatalogueServer({ store, server });
     this.#catalogueServer = catalogueServer;
     const peers = (id: string): RemotePeer | ReplicaServer => (id === nodeId ? server : this.#remote(id));

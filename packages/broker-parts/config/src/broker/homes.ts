@@ -32,6 +32,7 @@ const homes: ReadonlyMap<string, KeyHome> = new Map(
     "store.redis.queueRetentionMs": "cluster",
     "store.redis.cleanIntervalMs": "cluster",
     intake: "cluster",
+    otlp: "cluster",
     ha: "cluster",
     limits: "cluster",
     query: "cluster",

@@ -16,6 +16,7 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonReportsRefused: ["writes_refused", "reports_refused", "store_unavailable", "clock_off"],
   MonSamplesRejected: ["samples_rejected"],
   MonOutliersMarked: ["outliers_marked"],
+  MonSeriesShared: ["samples_collide"],
   MonCanaryFailing: ["reports_refused", "store_unavailable"],
   MonRulesHeld: ["alert_evaluation"],
   MonRuleFailing: ["alert_evaluation"],

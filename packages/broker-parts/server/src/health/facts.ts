@@ -234,6 +234,8 @@ export interface CollisionFacts {
   /** The number of collisions since the broker started. */
   readonly count: number;
   readonly last: Collision;
+  /** One series of each host that several senders write in turn. */
+  readonly shared?: readonly Collision[];
 }
 
 /** A host that is at a series limit, and the likely cause. */

@@ -3,7 +3,14 @@ import { limitText } from "../ports/connection-limiter.ts";
 import { withAlerts } from "./alert-findings.ts";
 import { backupFindings } from "./backup-findings.ts";
 import { clusterFindings, storesAllReports } from "./cluster-findings.ts";
-import type { CertificateFacts, ClusterFacts, ConfigFacts, HealthFacts, StoreFacts } from "./facts.ts";
+import type {
+  CertificateFacts,
+  ClusterFacts,
+  CollisionFacts,
+  ConfigFacts,
+  HealthFacts,
+  StoreFacts,
+} from "./facts.ts";
 import { type Finding, type FindingKind, severities } from "./finding.ts";
 import { haFindings } from "./ha-findings.ts";
 import { hostFindings } from "./host-findings.ts";
@@ -159,26 +166,32 @@ function refusedNameFindings({ refusedNames = [] }: HealthFacts): Finding[] {
 
 function collisionFindings({ collisions }: HealthFacts): Finding[] {
   if (collisions === undefined) return [];
-  const { count, last } = collisions;
-  const withoutValues = last.isHistogram ? "with different histograms" : "twice in one request";
-  const how = last.values === undefined ? withoutValues : `with the values ${last.values.join(" and ")}`;
-  // The sender chose the series and its attributes, and the summary is printed on terminals.
-  const latest = `${last.series} of ${last.hostId} ${last.explanation?.how ?? how}`.replace(/\p{C}/gu, "?");
+  const { count, last, shared = [] } = collisions;
+  const others = shared.filter(({ hostId }) => hostId !== last.hostId || last.explanation === undefined);
   return [
-    {
-      kind: "samples_collide",
-      severity: "notice",
-      summary: `${count} ${count === 1 ? "sample" : "samples"} collided, most recently ${latest}`,
-      meaning:
-        last.explanation === undefined
-          ? "a series keeps one value for each timestamp"
-          : "the values of several senders alternate in one series, which makes its rates wrong",
-      remedy:
-        last.explanation?.remedy ??
-        "give each sender a label of its own; if different names are translated to this one, rename one or set intake.keepNames",
-      brokerIds: [],
-    },
+    collisionFinding(`${count} ${count === 1 ? "sample" : "samples"} collided, most recently`, last),
+    ...others.slice(0, sameKindMax - 1).map((other) => collisionFinding("senders also wrote", other)),
   ];
+}
+
+function collisionFinding(opening: string, collision: CollisionFacts["last"]): Finding {
+  const { series, hostId, values, isHistogram, explanation } = collision;
+  const withoutValues = isHistogram ? "with different histograms" : "twice in one request";
+  const how = values === undefined ? withoutValues : `with the values ${values.join(" and ")}`;
+  return {
+    kind: "samples_collide",
+    severity: "notice",
+    // The sender chose the series and its attributes, and the summary is printed on terminals.
+    summary: `${opening} ${series} of ${hostId} ${explanation?.how ?? how}`.replace(/\p{C}/gu, "?"),
+    meaning:
+      explanation === undefined
+        ? "a series keeps one value for each timestamp"
+        : "the values of several senders alternate in one series, which makes its rates wrong",
+    remedy:
+      explanation?.remedy ??
+      "give each sender a label of its own; if different names are translated to this one, rename one or set intake.keepNames",
+    brokerIds: [],
+  };
 }
 
 function seriesLimitFindings({ limitedHosts = [] }: HealthFacts): Finding[] {
