@@ -499,11 +499,14 @@ export class RedisStore implements MetricStore {
     return { fragments: count, durability: this.durability };
   }
 
-  /** Returns within about a second. For servers that do not respond in that time, it reports the last known values. */
+  /**
+   * Returns within about a second. For servers that do not respond in that time, it reports the last known values. While a very large
+   * host gains series, the counts of hosts and series may be up to a minute old.
+   */
   async stats(): Promise<RedisStoreStats> {
     const { mirror, servers, watch, reader } = this.#usable();
     // If the refresh fails, the counts are stale, and the `unavailable` field of the result gives the reason.
-    const counted = mirror.refresh().catch(() => {});
+    const counted = mirror.refreshCounts().catch(() => {});
     const [ofServers, health] = await Promise.all([
       watch.stats(),
       watch.health(),

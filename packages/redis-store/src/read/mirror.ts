@@ -42,6 +42,8 @@ const attemptsMax = 4;
 const recalledShare = { own: 1 / 2, total: 3 / 4 } as const;
 /** An idle host that had to be read anyway, as at the start, stays in memory if it has reported this recently. Queries often need it. */
 const recentMs = 86_400_000;
+/** After a host with at least this many series was reloaded, {@link Mirror.refreshCounts} pauses in proportion to its size. */
+const countPause = { seriesMin: 10_000, msPerSeries: 0.25, msMax: 60_000 } as const;
 
 export interface MirrorDeps extends SilentHostsDeps {
   readonly seriesLists: KnownSeriesLists;
@@ -101,6 +103,7 @@ export class Mirror {
   /** Identifies the loading of hosts to the scheduler. It gives way to writes, but precedes queries, which wait for it. */
   readonly #loading = new AbortController().signal;
   #generation = 0;
+  #countsPausedUntilMs = Number.NEGATIVE_INFINITY;
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
 
@@ -155,6 +158,25 @@ export class Mirror {
         return this.refresh();
       });
     return this.#next;
+  }
+
+  /**
+   * Like {@link refresh}, but does nothing for a while after a large host was reloaded. Statistics are polled every second, and would
+   * otherwise reload a host that keeps gaining series each time.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
+  async refreshCounts(): Promise<void> {
+    const leftMs = this.#countsPausedUntilMs - this.#deps.now();
+    // More than the maximum is left only if the clock was set back.
+    if (leftMs <= 0 || leftMs > countPause.msMax) await this.refresh();
+  }
+
+  #pauseCounts(reloadedSeries: number): void {
+    if (reloadedSeries < countPause.seriesMin) return;
+    const nowMs = this.#deps.now();
+    const untilMs = Math.max(nowMs, this.#countsPausedUntilMs) + reloadedSeries * countPause.msPerSeries;
+    this.#countsPausedUntilMs = Math.min(untilMs, nowMs + countPause.msMax);
   }
 
   /** Refreshes the mirror as a selector requires, and returns the ids of the hosts to select; undefined for all. */
@@ -372,6 +394,7 @@ export class Mirror {
     const known = catalogue.host(hostId);
     // A host that has lost series starts from an empty state.
     if (known !== undefined && known.series.size > 0) {
+      this.#pauseCounts(Math.min(known.series.size, series.length));
       addSeries(catalogue, known, stored);
       if (known.series.size > series.length) catalogue.forget([hostId]);
     }

@@ -125,9 +125,11 @@ export function takeHost(catalogue: Catalogue, stored: StoredHost): HostState {
   const host = catalogue.ensureHost(hostId);
   host.metadata = record.metadata;
   host.seriesLists.length = 0;
-  host.dictionary = undefined;
+  // The slots are kept, so that only new series are decoded. The values are not, because a delete may have removed them.
+  host.dictionary?.clearValues();
   host.unlistedLatest.clear();
   updateLatest(catalogue, host, record);
+  host.dictionary = host.dictionary?.since(-Number.MAX_VALUE);
   addSeries(catalogue, host, stored);
   return host;
 }

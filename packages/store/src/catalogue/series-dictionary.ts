@@ -350,6 +350,15 @@ export class SeriesDictionary {
     return slots.reverse();
   }
 
+  /**
+   * Discards all last values but keeps the slots, so that {@link update} accepts older values. The caller must then remove the slots
+   * that got no value, with {@link since}.
+   */
+  clearValues(): void {
+    this.#lastMs.fill(Number.NEGATIVE_INFINITY);
+    this.#oldestMs = undefined;
+  }
+
   /** Updates the last values with newer ones (R19). Every sample must have a slot. */
   update({ count, slots, words }: SampleSlots, timestampMs: number): void {
     const own = this.#slots;
