@@ -36,6 +36,9 @@ it("names replicas that write one counter through different brokers, and separat
     );
   }
 
+  const statuses = await Promise.all(ids.map((id) => monctl(cluster.broker(id), "status")));
+  expect(statuses.join("")).toContain('orders_total{job="shop"} of shop');
+
   await monctl(cluster.broker("c"), "config", "set", "otlp.streamLabels=[start_time]");
   await exportBoth("payments");
   const answer = await fetch(`${cluster.broker("c").httpUrl}/api/v1/query?query=payments_total`);

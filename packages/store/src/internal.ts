@@ -98,4 +98,5 @@ export {
   wholeSeriesOf,
   withoutPartLabel,
 } from "./sample/histogram-part.ts";
+export { shownSeries } from "./sample/shown-series.ts";
 export { writeAfterFirstRows, writeFragments, writeLaterRows } from "./write-columns.ts";

@@ -9,8 +9,8 @@ import {
   longHashWords,
   mixFirst,
   mixSecond,
+  shownSeries,
   sizeOfSamples,
-  withoutPartLabel,
 } from "@mon/store/internal";
 import { AlternatingCounters } from "./alternating-counters.ts";
 import type { Rejection } from "./reason.ts";
@@ -176,7 +176,7 @@ export class Collisions {
       samples ??= decodeSamples(fragment.bytes);
       const sample = samples[place]!;
       if (!isListed(sample)) continue;
-      const series = seriesKey(withoutPartLabel(sample)).slice(0, seriesLengthMax);
+      const series = seriesKey(shownSeries(sample)).slice(0, seriesLengthMax);
       if (other === undefined) this.add({ hostId, series, explanation: alternation });
       else if (isHistogramPart(sample)) this.add({ hostId, series, isHistogram: true });
       else this.add({ hostId, series, values: [other, value] });

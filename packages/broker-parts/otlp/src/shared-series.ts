@@ -1,5 +1,5 @@
 import { type Sample, seriesKey } from "@mon/store";
-import { mixFirst, mixSecond } from "@mon/store/internal";
+import { mixFirst, mixSecond, shownSeries } from "@mon/store/internal";
 import { hashOfKeys, hashOfText } from "./hashes.ts";
 import type { Resource } from "./resource.ts";
 import { type Stream, streamParts } from "./stream.ts";
@@ -99,7 +99,7 @@ export class SharedSeriesDetector {
         const other = last[at.parts + streamParts.indexOf("resource")]!;
         shared = {
           hostId: point.resource.hostId,
-          series: seriesKey(series).slice(0, 200),
+          series: seriesKey(shownSeries(series)).slice(0, 200),
           ...this.#explain(difference, stream, other),
         };
       }
