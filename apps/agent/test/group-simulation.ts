@@ -1,5 +1,5 @@
+import { GroupTable } from "@mon/host-watch/internal";
 import { targetOf } from "@mon/prometheus-config";
-import { GroupTable } from "@mon/server/internal";
 import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { sharedIdOf } from "../src/scrape/group/identity.ts";
 import { Membership } from "../src/scrape/group/membership.ts";

@@ -1,6 +1,6 @@
 import { HostNode } from "@mon/host-watch";
+import { GroupNode, TargetNode } from "@mon/host-watch/internal";
 import { Liveness } from "@mon/server";
-import { GroupNode, TargetNode } from "@mon/server/internal";
 import { hostsPart } from "@mon/shared-state/internal";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";

@@ -14,7 +14,4 @@ export { RejectionFile } from "./rejections/rejection-file.ts";
 export { addRejectionMetrics } from "./rejections/rejection-metrics.ts";
 export { callOf, runQuery } from "./services/guarded-query.ts";
 export { LoadShedder } from "./services/load-shedder.ts";
-export { GroupNode } from "./targets/group-node.ts";
-export { GroupTable } from "./targets/group-table.ts";
-export { TargetNode } from "./targets/target-node.ts";
 export { MemoryOutlook } from "./usage/memory-outlook.ts";

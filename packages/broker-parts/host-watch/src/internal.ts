@@ -1,0 +1,5 @@
+/** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
+
+export { GroupNode } from "./targets/group-node.ts";
+export { GroupTable } from "./targets/group-table.ts";
+export { TargetNode } from "./targets/target-node.ts";
