@@ -52,7 +52,7 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/redis-store": ["ioredis"],
   "@mon/shared-state": ["@connectrpc/connect"],
   "@mon/otlp": ["@connectrpc/connect"],
-  "@mon/prometheus": ["@connectrpc/connect", "snappyjs"],
+  "@mon/prometheus": ["@connectrpc/connect", "prom-client", "snappyjs"],
   "@mon/alert-node": ["@connectrpc/connect", "nodemailer", "prom-client"],
   "@mon/config-node": ["@connectrpc/connect"],
   "@mon/rpc": ["@connectrpc/connect", "@connectrpc/connect-node"],

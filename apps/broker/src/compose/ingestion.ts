@@ -1,8 +1,9 @@
 import type { HostNode } from "@mon/host-watch";
 import { ByteBudget, type HistoryIntake, Intake, type ProtocolIntake } from "@mon/intake";
+import { HaNode } from "@mon/prometheus/internal-ha";
 import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
-import { FailedWrites, HaNode, LoadShedder, RejectionFile } from "@mon/server/internal";
+import { FailedWrites, LoadShedder, RejectionFile } from "@mon/server/internal";
 import { agreedElections } from "@mon/shared-state/internal";
 import { budgetsOf, intakeOptions } from "../intake-options.ts";
 import type { Context } from "./context.ts";

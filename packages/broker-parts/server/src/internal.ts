@@ -1,7 +1,6 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
 
 export { OwnAgent } from "./access/own-agent.ts";
-export { HaNode } from "./ha/ha-node.ts";
 export { AvailabilityPeers } from "./observe/availability-peers.ts";
 export { Canary } from "./observe/canary.ts";
 export { addSampleMetric } from "./observe/protocol-metrics.ts";

@@ -1,4 +1,5 @@
 import type { CopyCount, IdleSetting, MemberState, StoreScope } from "@mon/cluster";
+import type { HaFacts } from "@mon/cluster/internal-ha";
 import type { Collision, RejectionEntry } from "@mon/intake";
 import type { UnusedFile } from "@mon/shared-state/internal";
 import type { ConnectionRefusal } from "../ports/connection-limiter.ts";
@@ -256,16 +257,4 @@ export interface LimitedHostFacts {
 /** The last refusal of one kind at a limit on connections, and the number of recent ones. */
 export interface ConnectionLimitFacts extends ConnectionRefusal {
   readonly count: number;
-}
-
-/** The settings for HA pairs, and the pairs of which any broker stores both replicas. */
-export interface HaFacts {
-  readonly replicaLabel: string | undefined;
-  readonly groupLabels: readonly string[];
-  /** The labels that distinguish the replicas of such pairs, each with two of its values. */
-  readonly unconfigured: ReadonlyMap<string, readonly string[]>;
-  /** Whether a recent write had no election, because of the limits on groups. */
-  readonly hasUntracked: boolean;
-  /** Some targets whose discarded samples were no duplicates, and whether each has its own election by now. */
-  readonly losses?: readonly { readonly target: string; readonly isElected: boolean }[];
 }

@@ -1,5 +1,5 @@
+import type { HaFacts } from "@mon/cluster/internal-ha";
 import { electionLimits } from "@mon/cluster/internal-ha";
-import type { HaFacts } from "./facts.ts";
 import type { Finding } from "./finding.ts";
 
 const pairsMax = 3;

@@ -2,6 +2,7 @@ import { getHeapStatistics } from "node:v8";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { Clock } from "@mon/base";
+import type { HaFacts } from "@mon/cluster/internal-ha";
 import type { ByteBudget, Intake, RejectionEntry } from "@mon/intake";
 import {
   type AdminService,
@@ -15,7 +16,7 @@ import { memoryLimitBytes } from "@mon/runtime";
 import { residentMemoryBytes } from "@mon/runtime/internal";
 import type { MetricStore, StoreStats } from "@mon/store";
 import { unlistedHostsRequest } from "@mon/store/internal";
-import type { AlertFacts, HaFacts, LimitedHostFacts, MemoryFacts } from "../health/facts.ts";
+import type { AlertFacts, LimitedHostFacts, MemoryFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";
 import type { Lifecycle } from "../lifecycle.ts";
 import type { AvailabilityShares } from "../observe/availability.ts";

@@ -4,6 +4,7 @@ import {
   type AskBrokers,
   type ElectionLog,
   electionLimits,
+  type HaFacts,
   HaTracker,
   pairsAmong,
   type ReplicaWrite,
@@ -18,7 +19,6 @@ import type { Routes } from "@mon/rpc";
 import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
 import { addCounter, addGauges, type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
-import type { HaFacts } from "../health/facts.ts";
 
 type HaSettings = NonNullable<BrokerConfig["ha"]>;
 
