@@ -1,6 +1,7 @@
 import { addDurationHistograms } from "@mon/runtime";
 import { addCollisionMetrics, createMetrics } from "@mon/server";
-import { addRejectionMetrics, addSampleMetric, type Canary } from "@mon/server/internal";
+import { addRejectionMetrics, addSampleMetric } from "@mon/server/internal";
+import type { Canary } from "@mon/store-node/internal";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Protocols } from "./protocols.ts";

@@ -2,7 +2,6 @@
 
 export { OwnAgent } from "./access/own-agent.ts";
 export { AvailabilityPeers } from "./observe/availability-peers.ts";
-export { Canary } from "./observe/canary.ts";
 export { addSampleMetric } from "./observe/protocol-metrics.ts";
 export { ConnectionRefusals } from "./ports/connection-refusals.ts";
 export { QueryActivityNode } from "./query-activity/query-activity-node.ts";

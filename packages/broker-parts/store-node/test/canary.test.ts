@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { Registry } from "prom-client";
 import { beforeEach, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { Canary, type CanaryDeps } from "../src/observe/canary.ts";
+import { Canary, type CanaryDeps } from "../src/canary/canary.ts";
 
 const minute = 60_000;
 /** The stored values by timestamp. */
