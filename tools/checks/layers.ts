@@ -43,6 +43,7 @@ const purePackages: ReadonlySet<string> = new Set([
 const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/backup-storage": ["s3mini"],
   "@mon/client": ["@connectrpc/connect", "@connectrpc/connect-node"],
+  "@mon/clock-check": ["lru-cache"],
   "@mon/hostmgr-node": ["@kubernetes/client-node"],
   "@mon/level-directory": ["level"],
   "@mon/level-store": ["level"],

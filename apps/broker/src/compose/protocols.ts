@@ -1,8 +1,9 @@
+import { Senders } from "@mon/clock-check/internal";
 import { createMetricsRoute, createMetricsService, MetricsExport, metricsServiceLimits } from "@mon/otlp";
 import { createRemoteWrite } from "@mon/prometheus";
 import { MetricsService } from "@mon/proto/otlp";
 import type { Routes } from "@mon/rpc";
-import { type CallerServices, MonitorHandlers, Senders } from "@mon/server";
+import { type CallerServices, MonitorHandlers } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import { composeImports } from "./imports.ts";

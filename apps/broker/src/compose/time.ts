@@ -1,5 +1,5 @@
+import { ClockCheck, ClockWatch } from "@mon/clock-check/internal";
 import type { Clock } from "@mon/intake";
-import { ClockCheck, ClockWatch } from "@mon/server";
 import type { Context } from "./context.ts";
 
 /** The broker's time, and how far it can be trusted. */

@@ -3,6 +3,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promi
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import type { Clock } from "@mon/base";
+import { bootIdHeader } from "@mon/clock-check/internal";
 import type { ByteBudget, Intake, ProtocolIntake, Sender, TimeJudge } from "@mon/intake";
 import {
   type HeartbeatRequest,
@@ -28,7 +29,6 @@ import {
   stopping,
 } from "@mon/rpc";
 import type { OwnAgent } from "../access/own-agent.ts";
-import { bootIdHeader } from "../clock/senders.ts";
 import type { Telemetry } from "../observe/telemetry.ts";
 import { ReportCall } from "../ports/report-call.ts";
 import { countCallError } from "../ports/rpc-handler.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { expect, it } from "vitest";
-import { Senders } from "../src/clock/senders.ts";
+import { Senders } from "../src/senders.ts";
 
 const senders = new Senders();
 const own = Object.values(networkInterfaces()).flatMap((all) => all!.map(({ address }) => address));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { ClockCheck } from "../src/clock/clock-check.ts";
-import type { Sender } from "../src/clock/report-times.ts";
+import { ClockCheck } from "../src/clock-check.ts";
+import type { Sender } from "../src/report-times.ts";
 
 const minute = 60_000;
 const hour = 60 * minute;
