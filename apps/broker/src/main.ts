@@ -101,10 +101,11 @@ async function main(): Promise<void> {
   const audit = new AuditLog(audited, () => performance.now());
   const identity = IdentityFile.open(config);
   const member = identity && (await import("@mon/cluster-node/member"));
+  const internal = identity && (await import("@mon/cluster-node/internal"));
   const cluster =
     identity &&
-    member &&
-    new member.ClusterNode({
+    internal &&
+    new internal.ClusterMember({
       config,
       identity,
       version,
@@ -120,10 +121,10 @@ async function main(): Promise<void> {
   const create = (other: BrokerConfig): CreatedStore =>
     createStore(other, {
       ...storeDeps,
-      chunkVersion: () => cluster?.chunkVersion ?? newestChunkVersion,
+      chunkVersion: () => cluster?.formats.chunkVersion ?? newestChunkVersion,
       ...(cluster && {
-        directoryFormat: () => cluster.directoryFormat,
-        allowsColumns: () => cluster.allowsColumns,
+        directoryFormat: () => cluster.formats.directoryFormat,
+        allowsColumns: () => cluster.formats.allowsColumns,
       }),
     });
   const found = Migrations.of({ config, create, clock: systemClock, logger });

@@ -10,7 +10,7 @@ import {
   type MemberFacts,
   type StoreScope,
 } from "@mon/cluster";
-import type { ClusterNode } from "@mon/cluster-node/member";
+import type { ClusterMember } from "@mon/cluster-node/internal";
 import { AdminService } from "@mon/proto";
 import {
   MemoryLogStore,
@@ -54,13 +54,16 @@ interface World {
 
 /**
  * One process of a broker. Raft, the state machine, heartbeats, the reconciler, the admission of joining brokers and the admin
- * service are the real ones; this class takes the place of `ClusterNode`, which connects them to sockets, files and timers.
+ * service are the real ones; this class takes the place of `ClusterMember`, which connects them to sockets, files and timers.
  */
 export class SimBroker {
   readonly nodeId: string;
   readonly disk: Disk;
   readonly process: SimProcess;
   readonly admin: Client<typeof AdminService>;
+  /** It does these jobs of a `ClusterMember` itself. */
+  readonly consensus: SimBroker = this;
+  readonly peers: SimBroker = this;
   readonly #world: World;
   readonly #fsm: ClusterFsm;
   readonly #transport: Transport;
@@ -118,9 +121,9 @@ export class SimBroker {
     this.admin = createClient(AdminService, transport);
   }
 
-  /** This broker for code that takes a `ClusterNode`, of which it has the members that membership changes use. */
-  get node(): ClusterNode {
-    return this as unknown as ClusterNode;
+  /** This broker for code that takes a `ClusterMember`, of which it has the members that membership changes use. */
+  get node(): ClusterMember {
+    return this as unknown as ClusterMember;
   }
 
   get state(): ClusterState {
@@ -214,7 +217,7 @@ export class SimBroker {
     return "";
   }
 
-  /** The disk of a member, if this broker can reach it: as `ClusterNode.peer`, only while it answers heartbeats. */
+  /** The disk of a member, if this broker can reach it: as `ClusterPeers.peer`, only while it answers heartbeats. */
   diskOf(nodeId: string): Disk | undefined {
     const peer = this.#world.running.get(nodeId);
     return peer?.isUp && (peer === this || this.#heartbeats.isHeard(nodeId)) ? peer.disk : undefined;

@@ -41,7 +41,7 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
   const { storeNode } = deps.storage;
   const now = (): number => clock.now();
   const access = new AccessControl({
-    cluster,
+    cluster: cluster?.consensus,
     standalone: context.local.log.open(tokensPart),
     audit,
     now,

@@ -4,6 +4,7 @@ import { AlertNode } from "@mon/alert-node";
 import { openRuleSeries, openSeries } from "@mon/query-node";
 import { evaluateRule, withReachableShards } from "@mon/query-node/internal";
 import { agreedAlerts } from "@mon/shared-state/internal";
+import { clusterForAlerts } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Metrics } from "./metrics.ts";
@@ -24,7 +25,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
   const source = withReachableShards(storage.source, () => health.readiness.shardOutageMs);
   const node = new AlertNode({
     config,
-    cluster,
+    cluster: cluster && clusterForAlerts(cluster),
     metrics,
     clock: time.knownClock,
     draining: health.lifecycle.draining,

@@ -37,7 +37,8 @@ export function composeCapacity(context: Context, time: Time): CallerServices["a
           };
     },
     listStoreSizes: () =>
-      (cluster && created.ownStore && member?.listStoreSizes(cluster, () => ownStoreSize(context))) ?? {},
+      (cluster && created.ownStore && member?.listStoreSizes(cluster.peers, () => ownStoreSize(context))) ??
+      {},
     async estimateCopySize() {
       const bytes = await copySize?.estimate();
       return bytes === undefined ? {} : { bytes: BigInt(bytes) };

@@ -8,6 +8,7 @@ import { batcherOptions, budgetsOf, intakeRules } from "../intake-options.ts";
 import { fitToMemory } from "../memory.ts";
 import type { PrometheusFile } from "../prometheus-file.ts";
 import type { Administration } from "./administration.ts";
+import { clusterForConfiguration } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Metrics } from "./metrics.ts";
@@ -33,7 +34,7 @@ export function composeConfiguration(context: Context, deps: ConfigurationDeps):
   const { time, storage, metrics, configurable } = deps;
   const configuration = new ConfigNode({
     local,
-    cluster,
+    cluster: cluster && clusterForConfiguration(cluster),
     versions: agreedVersions(context.log),
     now: time.knownClock.now,
     logger,

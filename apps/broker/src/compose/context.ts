@@ -1,6 +1,6 @@
 import type { Authority } from "@mon/certificates";
 import type { PeerTls } from "@mon/cluster-node";
-import type { ClusterNode } from "@mon/cluster-node/member";
+import type { ClusterMember } from "@mon/cluster-node/internal";
 import type { BrokerConfig } from "@mon/config";
 import type { LocalConfig } from "@mon/config-node";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
@@ -36,7 +36,7 @@ export interface BrokerDeps {
   /** Called after SIGHUP or `/-/reload`. */
   readonly onReloaded?: () => void;
   /** Undefined for a standalone broker. */
-  readonly cluster: ClusterNode | undefined;
+  readonly cluster: ClusterMember | undefined;
   /** The lazily loaded module that only cluster members need; undefined for a standalone broker. */
   readonly member: typeof import("@mon/cluster-node/member") | undefined;
   /** Starts and stops brokers for autoscaling; undefined if no provider is configured. */
@@ -62,7 +62,7 @@ export interface Context extends BrokerDeps {
 
 export function createContext(deps: BrokerDeps): Context {
   const { config, local, cluster, created, migrations, clock, logger } = deps;
-  const log = cluster?.sharedLog ?? local.log;
+  const log = cluster?.consensus.sharedLog ?? local.log;
   return {
     ...deps,
     identity: { brokerId: config.nodeId, version },

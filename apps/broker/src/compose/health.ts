@@ -16,6 +16,7 @@ import {
 import { AvailabilityPeers, ConnectionRefusals, ReadReadiness } from "@mon/server/internal";
 import type { StoreNode } from "@mon/store-node";
 import type { PrometheusFile } from "../prometheus-file.ts";
+import { clusterForHealth } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";
 
@@ -51,9 +52,11 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
   const { cluster, tls, peerTls, clock, logger, fileOf } = context;
   const { clockCheck, clockProblem } = time;
   const { now, monotonicNow } = time.knownClock;
-  const refusal = (): string | undefined => (cluster === undefined ? clockProblem() : cluster.refusal);
+  const refusal = (): string | undefined => (cluster === undefined ? clockProblem() : cluster.status.refusal);
   const accessProblem = (): string | undefined =>
-    cluster?.knowsTokens === false ? "this broker has not loaded the cluster's tokens yet" : undefined;
+    cluster?.consensus.knowsTokens === false
+      ? "this broker has not loaded the cluster's tokens yet"
+      : undefined;
   const certificates: Health["certificates"] = () => certificateFactsOf({ callers: tls, peers: peerTls });
   const refusedNames = new RefusedNames(monotonicNow);
   const connectionRefusals = new ConnectionRefusals(monotonicNow, logger);
@@ -98,7 +101,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
         backupCoverage: storeNode.backups.coverage,
         pendingRetentions: storeNode.pendingRetentions,
         certificates: certificates(),
-        cluster: cluster && clusterFactsOf(cluster, replication, now()),
+        cluster: cluster && clusterFactsOf(clusterForHealth(cluster), replication, now()),
         nowMs: clock.now(),
       };
     },
@@ -110,13 +113,13 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
     isReady: () => readiness.isReady,
     hasUnavailableShard: () => readiness.hasUnavailableShard,
     lacksQuorum: () => observed().replication?.refusedShare === 1,
-    cluster,
+    cluster: cluster?.peers,
     now,
     monotonicNow,
     logger,
   });
   const availabilityPeers =
-    cluster && availability.cluster && new AvailabilityPeers(availability.cluster, cluster);
+    cluster && availability.cluster && new AvailabilityPeers(availability.cluster, cluster.peers);
   return {
     lifecycle,
     readiness,

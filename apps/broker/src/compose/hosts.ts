@@ -2,6 +2,7 @@ import { HostNode } from "@mon/host-watch";
 import { GroupNode, TargetNode } from "@mon/host-watch/internal";
 import { Liveness } from "@mon/server";
 import { hostsPart } from "@mon/shared-state/internal";
+import { clusterForHosts } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Ingestion } from "./ingestion.ts";
@@ -29,11 +30,11 @@ export function composeHosts(context: Context, { time, health, storage, ingestio
   const { config, identity, cluster, store, logger, fileOf } = context;
   const liveness = new Liveness((hostId, nowMs) => node.watch.heartbeat(hostId, nowMs));
   const { monotonicNow } = time.knownClock;
-  const scrapeGroups = new GroupNode({ cluster, monotonicNow });
+  const scrapeGroups = new GroupNode({ cluster: cluster?.peers, monotonicNow });
   const node: HostNode = new HostNode({
     config,
     version: identity.version,
-    cluster,
+    cluster: cluster && clusterForHosts(cluster),
     store,
     source: storage.source,
     liveness,
@@ -47,6 +48,6 @@ export function composeHosts(context: Context, { time, health, storage, ingestio
     file: fileOf(hostsPart.file.name),
     intake: () => ingestion.intake,
   });
-  const targets = new TargetNode({ cluster, groups: scrapeGroups.table, monotonicNow });
+  const targets = new TargetNode({ cluster: cluster?.peers, groups: scrapeGroups.table, monotonicNow });
   return { node, liveness, targets, scrapeGroups };
 }

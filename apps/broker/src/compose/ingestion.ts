@@ -53,12 +53,12 @@ export function composeIngestion(
     {
       store: created.store,
       // Brokers of earlier releases would store only the first row.
-      allowsColumns: () => store.writesColumns === true && (cluster?.allowsColumns ?? true),
-      allowsHistograms: () => cluster?.allowsHistograms ?? true,
+      allowsColumns: () => store.writesColumns === true && (cluster?.formats.allowsColumns ?? true),
+      allowsHistograms: () => cluster?.formats.allowsHistograms ?? true,
       queue: storeNode.queue,
       routes: replication ?? router,
       refusal,
-      isRefusalBrief: cluster && (() => cluster.expectsConfirmation),
+      isRefusalBrief: cluster && (() => cluster.status.expectsConfirmation),
       clock,
       stored,
       judge: time.clockCheck.judgeOf(undefined),
@@ -76,7 +76,7 @@ export function composeIngestion(
   const shedder = new LoadShedder({
     monotonicNow: () => performance.now(),
     busyMs: () => performance.now() - performance.nodeTiming.idleTime,
-    peerBusyShare: () => cluster?.peerBusyShare ?? 0,
+    peerBusyShare: () => cluster?.peers.peerBusyShare ?? 0,
   });
   return {
     intake,
@@ -90,7 +90,7 @@ export function composeIngestion(
     failedWrites: new FailedWrites(intake.rejected),
     rejectionFile: new RejectionFile({ log: intake.rejected, path: fileOf("rejections.json"), logger }),
     haPairs: new HaNode({
-      cluster,
+      cluster: cluster?.peers,
       log: agreedElections(context.log),
       settings: config.ha!,
       now: () => clock.now(),
@@ -100,7 +100,7 @@ export function composeIngestion(
     metadataWriter: new MetadataWriter({ store: replication ?? store, logger }),
     descriptions: new MetricDescriptions({
       brokerId: config.nodeId,
-      cluster,
+      cluster: cluster?.peers,
       file: fileOf("metric-metadata.json"),
       storedName: (name, kind) => intake.storedName(name, kind),
       retentionMs: () => storeNode.retention.longestMs,

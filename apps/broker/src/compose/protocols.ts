@@ -100,8 +100,8 @@ function createMonitorHandlers(context: Context, { time, health, ingestion, host
     get heartbeatIntervalMs() {
       return inForce.config.agents.heartbeatIntervalMs;
     },
-    brokerAddresses: cluster && (() => cluster.agentAddresses),
-    ring: cluster && (() => cluster.reportRing),
+    brokerAddresses: cluster && (() => cluster.routing.agentAddresses),
+    ring: cluster && (() => cluster.routing.reportRing),
     clusterId: cluster && (() => cluster.state.clusterId),
     registered: (hostId, agentVersion) => hosts.node.watch.registered(hostId, agentVersion),
     agentStopped: (hostId, nowMs) => hosts.node.watch.agentStopped(hostId, nowMs),

@@ -58,7 +58,10 @@ export function composeQueries(context: Context, { time, health, storage, ingest
   const { source, replication, watchHub } = storage;
   const { descriptions, telemetry, budget } = ingestion;
   const sharedWatches =
-    cluster && member && created.redis && new member.SharedWatches({ cluster, watchHub, draining });
+    cluster &&
+    member &&
+    created.redis &&
+    new member.SharedWatches({ cluster: cluster.peers, watchHub, draining });
   const results = new ResultCache(config.query.cacheBytesMax);
   const limiter = new ConcurrencyLimiter(config.query.concurrencyMax, "queries");
   const limits = { ...config.query };
@@ -94,13 +97,13 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     queries: deps,
     store,
     retention: () => storage.storeNode.retention,
-    cluster,
+    cluster: cluster?.peers,
     log: ingestion.intake.limited,
     monotonicNow,
   });
-  const activity = new QueryActivityNode({ runner: deps.runner, log, cluster });
+  const activity = new QueryActivityNode({ runner: deps.runner, log, cluster: cluster?.peers });
   const onDiscard = (err: unknown): void => context.logger.debug({ err }, "discarded the parts of a query");
-  const parts = cluster && new PartNode({ runner: deps.runner, source, cluster, onDiscard });
+  const parts = cluster && new PartNode({ runner: deps.runner, source, cluster: cluster.peers, onDiscard });
   deps.runner.brokers = parts;
 
   return {

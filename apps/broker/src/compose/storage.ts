@@ -10,6 +10,7 @@ import { LossNode } from "@mon/store-node/internal";
 import { budgetsOf, intakeRules } from "../intake-options.ts";
 import type { Backups } from "./backups.ts";
 import { ownStoreSize } from "./capacity.ts";
+import { clusterForLosses, clusterForReplication } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Time } from "./time.ts";
@@ -58,13 +59,20 @@ export function composeStorage(
   };
   const forgetRepeats = (): void => intake().forgetRepeats();
 
-  const losses = new LossNode({ config, created, migrations, cluster, clock: knownClock, logger });
+  const losses = new LossNode({
+    config,
+    created,
+    migrations,
+    cluster: cluster && clusterForLosses(cluster),
+    clock: knownClock,
+    logger,
+  });
   const replication =
     cluster &&
     member &&
     created.ownStore &&
     new member.Replication({
-      cluster,
+      cluster: clusterForReplication(cluster),
       store: created.ownStore,
       storeSize: () => ownStoreSize(context),
       losses,
@@ -85,7 +93,7 @@ export function composeStorage(
     cluster &&
     member &&
     new member.Router({
-      cluster,
+      cluster: cluster.peers,
       store: {
         write: async (fragments) => {
           const fates = await store.write(fragments);
@@ -108,10 +116,11 @@ export function composeStorage(
     clockCheck,
     draining,
     logger,
-    restoreTarget: replication && member && new member.OwnersTarget(replication, () => cluster.allowsColumns),
+    restoreTarget:
+      replication && member && new member.OwnersTarget(replication, () => cluster.formats.allowsColumns),
     backupDocuments: backups.documents,
     backupState: backups.state,
-    backupCluster: cluster,
+    backupCluster: cluster?.peers,
     writeTo: (other) => intake().writeTo(other),
     take: (fragments) => intake().takeQueued(fragments),
     isRefusing: () => refusal() !== undefined,
@@ -123,7 +132,7 @@ export function composeStorage(
       followRetention();
     },
     retentionChanged: followRetention,
-    cluster,
+    cluster: cluster?.peers,
   });
   const shared = router && new member.SharedSource({ nodeId: cluster.nodeId, store, router });
   const source = reportingLosses(replication ?? shared ?? new StoreSource(store), losses.ledger);

@@ -33,10 +33,12 @@ export function composeTime(context: Context, storeClockProblem: () => string | 
     knownClock: {
       // The skew can be fractional, but timestamps must be integers.
       now: () =>
-        cluster?.skewMs === undefined ? clockCheck.ageClockMs : Math.round(clock.now() - cluster.skewMs),
+        cluster?.status.skewMs === undefined
+          ? clockCheck.ageClockMs
+          : Math.round(clock.now() - cluster.status.skewMs),
       monotonicNow,
       setTimeout: (callback, delayMs) => clock.setTimeout(callback, delayMs),
     },
-    clockProblem: () => (cluster === undefined ? storeClockProblem() : cluster.clockProblem),
+    clockProblem: () => (cluster === undefined ? storeClockProblem() : cluster.status.clockProblem),
   };
 }

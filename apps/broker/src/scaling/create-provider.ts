@@ -1,5 +1,5 @@
 import type { Authority } from "@mon/certificates";
-import type { ClusterNode } from "@mon/cluster-node/member";
+import type { ClusterMember } from "@mon/cluster-node/internal";
 import { type BrokerConfig, ConfigError } from "@mon/config";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
 import { WebhookProvider } from "@mon/hostmgr-node";
@@ -7,7 +7,7 @@ import { WebhookProvider } from "@mon/hostmgr-node";
 /** The parts of this broker that a scaling provider may need. */
 export interface ProviderSource {
   readonly config: BrokerConfig;
-  readonly cluster: ClusterNode;
+  readonly cluster: ClusterMember;
   /** Undefined if this broker has no CA key. */
   readonly authority: Authority | undefined;
 }

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { ClusterNode } from "@mon/cluster-node/member";
+import { Consensus } from "@mon/cluster-node/internal";
 import { LocalConfig } from "@mon/config-node";
 import { Intake } from "@mon/intake";
 import { configPart } from "@mon/shared-state/internal";
@@ -35,10 +35,10 @@ before(Intake.prototype, "configureBatching", () => {
   if (isAt("fail")) throw new Error("the intake is broken");
 });
 
-const logOf = Object.getOwnPropertyDescriptor(ClusterNode.prototype, "sharedLog")!.get!;
-Object.defineProperty(ClusterNode.prototype, "sharedLog", {
+const logOf = Object.getOwnPropertyDescriptor(Consensus.prototype, "sharedLog")!.get!;
+Object.defineProperty(Consensus.prototype, "sharedLog", {
   get() {
-    const log: ClusterNode["sharedLog"] = logOf.call(this);
+    const log: Consensus["sharedLog"] = logOf.call(this);
     const open = (wanted: typeof configPart): unknown => {
       const part = log.open(wanted);
       if (wanted.number !== configPart.number) return part;

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { ClusterNode } from "@mon/cluster-node/member";
+import { Consensus } from "@mon/cluster-node/internal";
 import type { ScalingCommand } from "@mon/hostmgr/scaling";
 import type { CallOptions } from "@mon/raft";
 
@@ -11,9 +11,9 @@ import type { CallOptions } from "@mon/raft";
 const file = process.env.DEATH_FILE!;
 /** The fixed number of the scaling state machine in the Raft log. */
 const scalingNumber = 2;
-const part = ClusterNode.prototype.part;
+const part = Consensus.prototype.part;
 
-ClusterNode.prototype.part = function (this: ClusterNode, wanted: { readonly number: number }) {
+Consensus.prototype.part = function (this: Consensus, wanted: { readonly number: number }) {
   const agreed = part.call(this, wanted as never);
   if (wanted.number !== scalingNumber) return agreed;
   const propose = async (command: ScalingCommand, options: CallOptions): Promise<void> => {

@@ -25,6 +25,8 @@ class Leader {
   state: ClusterState = emptyClusterState;
   conf: ConfState = { ...emptyConfState, voters: ["a", "b", "c"] };
   readonly silent = new Set<string>();
+  readonly consensus: Leader = this;
+  readonly peers: Leader = this;
 
   constructor() {
     const parameters = { ...defaults, shardBucketMs: 3_600_000, replicationFactor: 2 };

@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { describe, expect, it } from "vitest";
 import { Enrolment } from "../src/access/enrolment.ts";
-import type { ClusterNode } from "../src/cluster-node.ts";
+import type { ClusterMember } from "../src/cluster-member.ts";
 
 /** Broker `a` without the authority's key, among others that answer with their authority, or do not. */
 function enrolmentAmong(others: Readonly<Record<string, string | undefined>>): Enrolment {
@@ -22,7 +22,7 @@ function enrolmentAmong(others: Readonly<Record<string, string | undefined>>): E
     }),
   };
   return new Enrolment({
-    cluster: node as unknown as ClusterNode,
+    cluster: { ...node, peers: node } as unknown as ClusterMember,
     authority: undefined,
     audit: { acted: () => {}, refused: () => {} } as never,
     now: () => 0,

@@ -8,7 +8,7 @@ import { blockStart, type Fragment, fragmentFromSamples, MemoryStore, type Write
 import { expect, it, vi } from "vitest";
 import { flood } from "../../../../tools/harness/flood.ts";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
-import type { ClusterNode } from "../src/cluster-node.ts";
+import type { ClusterNode } from "../src/legacy/cluster-node.ts";
 import { PeerClients } from "../src/peers/peer-clients.ts";
 import { type RoutedCluster, Router } from "../src/shared-store/router.ts";
 

@@ -13,12 +13,12 @@ import { EnrollPeerService, type EnrollRequest, type EnrollResponse } from "@mon
 import type { AuditLog } from "@mon/rpc";
 import { callPeers, peersOf } from "@mon/rpc/internal";
 import { answered } from "@mon/shared-state/internal";
-import type { ClusterNode } from "../cluster-node.ts";
+import type { ClusterMember } from "../cluster-member.ts";
 import { memberOf } from "../members/cluster-service.ts";
 
 export interface EnrolmentDeps {
   /** Undefined for a standalone broker, which issues no certificates. */
-  readonly cluster: ClusterNode | undefined;
+  readonly cluster: ClusterMember | undefined;
   /** Undefined where this broker does not have the authority's key. */
   readonly authority: Authority | undefined;
   readonly audit: AuditLog;
@@ -98,7 +98,7 @@ export class Enrolment {
     const { authority } = this.#deps;
     if (authority !== undefined) return await this.#sign(authority, request, { tokenId, address });
     const node = memberOf(this.#deps.cluster);
-    const signer = node.peer((await this.findSigner()).nodeId).client(EnrollPeerService);
+    const signer = node.peers.peer((await this.findSigner()).nodeId).client(EnrollPeerService);
     const asked = { nodeId: node.nodeId, address, request };
     const { response } = await signer
       .enrollFor(asked, { timeoutMs: signTimeoutMs })
@@ -122,7 +122,7 @@ export class Enrolment {
   /** Returns the brokers that can sign, this one first and the others by id, and the ids of those that did not respond. */
   async #survey(asksOthers: boolean): Promise<{ signers: Signer[]; silent: string[] }> {
     const node = memberOf(this.#deps.cluster);
-    const peers = peersOf(node, EnrollPeerService);
+    const peers = peersOf(node.peers, EnrollPeerService);
     const call = { ids: asksOthers ? peers.others() : [], timeoutMs: findTimeoutMs };
     const { responses, failures } = await callPeers(
       peers,
@@ -157,7 +157,7 @@ export class Enrolment {
     if (tokenId === undefined) {
       const isTooMany = this.#guesses.judge(address, nowMs) > 0;
       // Another broker may have just created the token, and this one does not know it yet.
-      tokenId = isTooMany ? undefined : usable(await answered(() => node.read()));
+      tokenId = isTooMany ? undefined : usable(await answered(() => node.consensus.read()));
       if (tokenId === undefined) throw this.#unusable(nodeId, address, isTooMany);
     }
     if (!provesPossession(publicKey, `mon enroll\n${joinToken}`, proof))
@@ -181,7 +181,7 @@ export class Enrolment {
       nowMs,
       removal: removalOf(node.state, nodeId),
     });
-    const use = () => node.propose({ kind: "useJoinToken", id, nodeId, atMs: nowMs });
+    const use = () => node.consensus.propose({ kind: "useJoinToken", id, nodeId, atMs: nowMs });
     const { members } = await answered(use).catch((error: unknown) => {
       // Another machine used the token first.
       throw ConnectError.from(error).code === Code.NotFound ? this.#unusable(nodeId, address, false) : error;

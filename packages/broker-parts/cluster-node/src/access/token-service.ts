@@ -13,7 +13,7 @@ import type { BrokerConfig } from "@mon/config";
 import { AccessRole, type AdminService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
 import { answered } from "@mon/shared-state/internal";
-import type { ClusterNode } from "../cluster-node.ts";
+import type { ClusterMember } from "../cluster-member.ts";
 import type { StandaloneTokens } from "../legacy/tokens.ts";
 import { type TokenStore, tokenStoreOf } from "../legacy/tokens.ts";
 import { memberOf } from "../members/cluster-service.ts";
@@ -27,7 +27,7 @@ type TokenService = Pick<
 
 export interface TokenServiceDeps {
   /** Undefined for a standalone broker. */
-  readonly cluster: ClusterNode | undefined;
+  readonly cluster: ClusterMember | undefined;
   /** Default: the tokens of `cluster`, or else of `standalone`. Without any of them, all calls are refused. */
   readonly tokenStore?: TokenStore;
   readonly standalone?: StandaloneTokens;
@@ -142,7 +142,7 @@ export function createTokenService({
       const expiresAtMs = atMs + (boundedTtl(ttlMs, joinTtlMsMax) || lifetimes().joinTokenLifetimeMs);
       const { text, id, secretHash } = createToken("monjoin", randomBytes(tokenIdBytes + tokenSecretBytes));
       const token = { secretHash, nodeId, expiresAtMs };
-      await answered(() => node.propose({ kind: "addJoinToken", id, ...token, atMs }));
+      await answered(() => node.consensus.propose({ kind: "addJoinToken", id, ...token, atMs }));
       return { token: text, info: joinTokenMessage(id, token), authority, agentAddress };
     },
   };

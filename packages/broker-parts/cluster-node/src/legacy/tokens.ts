@@ -9,7 +9,7 @@ import {
   type TokenCommand,
   tokensPart,
 } from "@mon/shared-state/internal";
-import type { ClusterNode } from "../cluster-node.ts";
+import type { ClusterMember } from "../cluster-member.ts";
 import { memberOf } from "../members/cluster-service.ts";
 
 export type TokenStore = Pick<OpenPart<TokenState, TokenCommand>, "state" | "catchUp" | "propose">;
@@ -43,7 +43,7 @@ export class TokenBackup {
   readonly #backup: CollectionBackup;
 
   constructor(deps: {
-    readonly cluster: ClusterNode | undefined;
+    readonly cluster: ClusterMember | undefined;
     readonly standalone: StandaloneTokens;
     readonly now: () => number;
   }) {
@@ -68,10 +68,11 @@ export class TokenBackup {
 
 /** Returns the tokens of the cluster, or else those of a standalone broker. @throws {ConnectError} FAILED_PRECONDITION without either */
 export function tokenStoreOf(
-  cluster: ClusterNode | undefined,
+  cluster: ClusterMember | undefined,
   standalone: StandaloneTokens | undefined,
 ): TokenStore {
-  if (cluster !== undefined || standalone === undefined) return memberOf(cluster).sharedLog.open(tokensPart);
+  if (cluster !== undefined || standalone === undefined)
+    return memberOf(cluster).consensus.sharedLog.open(tokensPart);
   return {
     get state() {
       return standalone.state;

@@ -3,7 +3,7 @@ import { isOver } from "@mon/hostmgr/scaling";
 import { addCounter, addGauge, addGauges } from "@mon/runtime";
 import { scalingPart } from "@mon/shared-state/internal";
 import { Gauge, type Registry } from "prom-client";
-import type { ClusterNode } from "../cluster-node.ts";
+import type { ClusterMember } from "../cluster-member.ts";
 import type { Replication } from "../copies/replication.ts";
 import type { Router } from "../shared-store/router.ts";
 
@@ -12,7 +12,7 @@ const memberStates: readonly MemberState[] = ["joining", "active", "leaving", "l
 /** Registers the metrics of a cluster member. */
 export function addClusterMetrics(
   registry: Registry,
-  cluster: ClusterNode,
+  cluster: ClusterMember,
   router: Router,
   replication: Replication | undefined,
 ): void {
@@ -34,7 +34,7 @@ export function addClusterMetrics(
   const expected = (): Member[] =>
     [...cluster.state.members.values()].filter(({ state, isEvicted }) => state !== "left" || isEvicted);
   const isUnreachable = ({ nodeId, state, isEvicted }: Member): boolean =>
-    isEvicted || state === "down" || isLongSilence(cluster.silentMsOf(nodeId));
+    isEvicted || state === "down" || isLongSilence(cluster.peers.silentMsOf(nodeId));
   gauge(
     "mon_cluster_members_unreachable",
     "Members that are down, even if their copies were replaced, or that have not answered this broker for 10 s. Unlike the state down, it needs no majority.",
@@ -58,59 +58,63 @@ export function addClusterMetrics(
     },
     () =>
       expected().flatMap(({ nodeId }) => {
-        const cause = cluster.impairmentOf(nodeId);
+        const cause = cluster.peers.impairmentOf(nodeId);
         return cause === undefined ? [] : [[{ broker: nodeId, cause }, 1] as const];
       }),
   );
   gauge("mon_cluster_ring_epoch", "The epoch of the ring in force.", () => cluster.state.ring.epoch);
-  gauge("mon_raft_term", "The term of Raft.", () => cluster.raftStatus()?.term ?? 0);
+  gauge("mon_raft_term", "The term of Raft.", () => cluster.consensus.raftStatus()?.term ?? 0);
   gauge("mon_raft_leader", "Whether this broker leads.", () =>
-    cluster.raftStatus()?.role === "leader" ? 1 : 0,
+    cluster.consensus.raftStatus()?.role === "leader" ? 1 : 0,
   );
   gauge("mon_raft_leader_known", "Whether it knows who leads.", () =>
-    cluster.raftStatus()?.leaderId === undefined ? 0 : 1,
+    cluster.consensus.raftStatus()?.leaderId === undefined ? 0 : 1,
   );
   counter(
     "mon_raft_second_leaders_total",
     "Terms that a member claimed to lead after this broker followed another leader.",
-    () => cluster.splits?.secondLeaders ?? 0,
+    () => cluster.status.splits?.secondLeaders ?? 0,
   );
   counter(
     "mon_cluster_partitions_total",
     "Times that a member was unreachable for more than 3 s while both it and this broker were running.",
-    () => cluster.splits?.partitions ?? 0,
+    () => cluster.status.splits?.partitions ?? 0,
   );
   counter(
     "mon_cluster_peer_partitions_total",
     "Partitions that other members have counted while this broker was running.",
-    () => cluster.splits?.peerPartitions ?? 0,
+    () => cluster.status.splits?.peerPartitions ?? 0,
   );
   gauge(
     "mon_cluster_broken_links",
     "Connections from other members to running ones that have been failing for 10 s.",
-    () => cluster.brokenLinks,
+    () => cluster.status.brokenLinks,
   );
   counter(
     "mon_cluster_stalls_total",
     "Times that another member's process stalled for more than 1.5 s.",
-    () => cluster.splits?.stalls ?? 0,
+    () => cluster.status.splits?.stalls ?? 0,
   );
   counter(
     "mon_raft_divergences_total",
     "Times that this broker saw members differ in the cluster's state.",
-    () => cluster.divergences,
+    () => cluster.consensus.divergences,
   );
   gauge("mon_raft_committed_index", "The last entry known to be committed.", () => {
-    return cluster.raftStatus()?.committed ?? 0;
+    return cluster.consensus.raftStatus()?.committed ?? 0;
   });
-  gauge("mon_raft_applied_index", "The last entry applied.", () => cluster.raftStatus()?.applied ?? 0);
+  gauge(
+    "mon_raft_applied_index",
+    "The last entry applied.",
+    () => cluster.consensus.raftStatus()?.applied ?? 0,
+  );
   counter("mon_forwarded_reports_total", "Reports that were forwarded to their owners.", () => {
     return router.counters.forwarded;
   });
   counter("mon_stood_in_reports_total", "Reports stored here because their owner did not answer.", () => {
     return router.counters.stoodIn;
   });
-  const scaling = cluster.part(scalingPart);
+  const scaling = cluster.consensus.part(scalingPart);
   gauge("mon_scaling_desired_brokers", "The desired number of brokers; 0 while nothing is decided.", () => {
     return scaling.machine.state.decisions.at(-1)?.desired ?? 0;
   });
@@ -119,7 +123,7 @@ export function addClusterMetrics(
   });
   if (replication === undefined) return;
   const copies = (): CopyCount =>
-    countCopies(cluster.state.ring, (id) => id === cluster.nodeId || cluster.healthOf(id) === "alive");
+    countCopies(cluster.state.ring, (id) => id === cluster.nodeId || cluster.peers.healthOf(id) === "alive");
   gauge("mon_copies_wanted", "Copies that all data should have.", () => copies().wanted);
   gauge(
     "mon_copies_min",

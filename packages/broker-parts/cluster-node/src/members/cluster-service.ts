@@ -13,7 +13,7 @@ import {
 import { assertKeepsCoverage } from "@mon/cluster/internal";
 import { type AdminService, MemberState, PeerHealth } from "@mon/proto";
 import { answered } from "@mon/shared-state/internal";
-import type { ClusterNode } from "../cluster-node.ts";
+import type { ClusterMember } from "../cluster-member.ts";
 import { departureOf, reportedState } from "./departures.ts";
 
 /** The methods of `mon.v1.AdminService` that are about the cluster. */
@@ -42,7 +42,7 @@ const memberStates: Readonly<Record<State, MemberState>> = {
 const healths = { alive: PeerHealth.ALIVE, suspect: PeerHealth.SUSPECT, down: PeerHealth.DOWN } as const;
 
 /** Returns the cluster node. @throws {ConnectError} FAILED_PRECONDITION on a standalone broker */
-export function memberOf(cluster: ClusterNode | undefined): ClusterNode {
+export function memberOf(cluster: ClusterMember | undefined): ClusterMember {
   if (cluster !== undefined) return cluster;
   throw new ConnectError(
     "this broker is in no cluster: start it with --bootstrap or --join",
@@ -51,12 +51,12 @@ export function memberOf(cluster: ClusterNode | undefined): ClusterNode {
 }
 
 /** @param cluster - undefined for a standalone broker, which refuses all these calls */
-export function createClusterService(cluster: ClusterNode | undefined): ClusterService {
-  const member = (): ClusterNode => memberOf(cluster);
+export function createClusterService(cluster: ClusterMember | undefined): ClusterService {
+  const member = (): ClusterMember => memberOf(cluster);
   const stateFor = (stale: boolean): Promise<ClusterState> =>
-    answered(async () => (stale ? member().state : await member().read()));
+    answered(async () => (stale ? member().state : await member().consensus.read()));
   const proposeAll = async (commands: readonly ClusterCommand[]): Promise<void> => {
-    for (const command of commands) await answered(() => member().propose(command));
+    for (const command of commands) await answered(() => member().consensus.propose(command));
   };
   return {
     async listMembers({ stale }) {
@@ -69,7 +69,7 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
           .map((each) =>
             memberMessage({ ...each, state: reportedState(member(), state, each.nodeId) }, member()),
           ),
-        leaderId: member().raftStatus()?.leaderId ?? "",
+        leaderId: member().consensus.raftStatus()?.leaderId ?? "",
         isStoreShared: scope === "shared",
         removed: [...(removed?.values() ?? [])]
           .sort((a, b) => a.atMs - b.atMs)
@@ -85,7 +85,7 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
           pending: ringMessage(change.ring),
           undrained: [...change.undrained],
           uncopied: [...change.uncopied],
-          copying: change.ring.members.flatMap(({ id }) => member().copyingOf(id) ?? []),
+          copying: change.ring.members.flatMap(({ id }) => member().peers.copyingOf(id) ?? []),
         }),
         waiting: wishes.map((wish) => ("nodeId" in wish ? `${wish.kind} ${wish.nodeId}` : wish.kind)),
         uncleared: [...new Set(past.flatMap(({ uncleared }) => uncleared))].sort(),
@@ -106,13 +106,13 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
         throw new ConnectError("no data is being handed over: the ring does not change", Code.Aborted);
       const { epoch } = change.ring;
       const command = { kind: "abort", epoch, reason: "asked for", atMs: Date.now() } as const;
-      const { ring } = await answered(() => member().propose(command));
+      const { ring } = await answered(() => member().consensus.propose(command));
       return { epoch: BigInt(ring.epoch) };
     },
 
     getRaftStatus() {
-      const status = member().raftStatus();
-      const about = { nodeId: member().nodeId, stateHash: member().stateHash() };
+      const status = member().consensus.raftStatus();
+      const about = { nodeId: member().nodeId, stateHash: member().consensus.stateHash() };
       if (status === undefined) return about;
       const { role, term, leaderId = "", last, committed, applied, conf, progress } = status;
       return {
@@ -152,8 +152,10 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
         atMs: Date.now(),
       } as const;
       const { change } = await answered(async () => {
-        assertKeepsCoverage(await member().read(), command, (nodeId) => member().healthOf(nodeId));
-        return member().propose(command);
+        assertKeepsCoverage(await member().consensus.read(), command, (nodeId) =>
+          member().peers.healthOf(nodeId),
+        );
+        return member().consensus.propose(command);
       });
       return { isPending: change !== undefined };
     },
@@ -165,12 +167,12 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
     },
 
     async readmit({ nodeId }) {
-      await answered(() => member().propose({ kind: "readmit", nodeId, atMs: Date.now() }));
+      await answered(() => member().consensus.propose({ kind: "readmit", nodeId, atMs: Date.now() }));
       return {};
     },
 
     async transferLeadership({ nodeId }) {
-      await answered(() => member().transferLeadership(nodeId));
+      await answered(() => member().consensus.transferLeadership(nodeId));
       return {};
     },
 
@@ -181,9 +183,9 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
   };
 }
 
-function memberMessage({ state, sinceMs, isEvicted, ...facts }: Member, cluster: ClusterNode) {
-  const health = isEvicted && facts.nodeId !== cluster.nodeId ? "down" : cluster.healthOf(facts.nodeId);
-  const silentMs = cluster.silentMsOf(facts.nodeId);
+function memberMessage({ state, sinceMs, isEvicted, ...facts }: Member, cluster: ClusterMember) {
+  const health = isEvicted && facts.nodeId !== cluster.nodeId ? "down" : cluster.peers.healthOf(facts.nodeId);
+  const silentMs = cluster.peers.silentMsOf(facts.nodeId);
   return {
     facts: { ...facts, version: softwareVersion(facts.version) },
     state: memberStates[state],

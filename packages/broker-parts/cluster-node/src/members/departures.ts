@@ -14,15 +14,17 @@ import { type ConfState, isMember, isVoter } from "@mon/raft/storage";
 
 /** The broker that judges a departure. */
 interface Observer {
-  raftStatus(): Status | undefined;
-  silentMsOf(nodeId: string): number | undefined;
+  readonly consensus: { raftStatus(): Status | undefined };
+  readonly peers: { silentMsOf(nodeId: string): number | undefined };
 }
 
 /** The broker that admits another. */
 export interface Admitter extends Observer {
   readonly state: ClusterState;
-  read(): Promise<ClusterState>;
-  propose(command: ClusterCommand): Promise<ClusterState>;
+  readonly consensus: Observer["consensus"] & {
+    read(): Promise<ClusterState>;
+    propose(command: ClusterCommand): Promise<ClusterState>;
+  };
 }
 
 /** What this broker knows about a member that departs. */
@@ -31,7 +33,7 @@ export function departureOf(node: Observer, state: ClusterState, nodeId: string)
     state,
     nodeId,
     isVoter: inRaft(node, (conf) => isVoter(conf, nodeId)),
-    isSilent: isLongSilence(node.silentMsOf(nodeId)),
+    isSilent: isLongSilence(node.peers.silentMsOf(nodeId)),
   };
 }
 
@@ -45,22 +47,22 @@ export function reportedState(node: Observer, state: ClusterState, nodeId: strin
  * Lets a broker join. Raft refuses a new disk under a known id until it has removed that id (ADR 9), and it removes only members that
  * have left. So a broker with a new disk must wait until its predecessor is out of Raft.
  *
- * @throws {ClusterRefusal} CLUSTER_NOT_YET until then; otherwise as `ClusterNode.propose`
+ * @throws {ClusterRefusal} CLUSTER_NOT_YET until then; otherwise as `Consensus.propose`
  */
 export async function admit(node: Admitter, join: CommandOf<"join">): Promise<ClusterState> {
   const { nodeId, incarnation } = join.member;
   const isKnownDisk = node.state.members.get(nodeId)?.incarnation === incarnation;
-  if (isKnownDisk || join.clusterId !== node.state.clusterId) return await node.propose(join);
-  const state = await node.read();
+  if (isKnownDisk || join.clusterId !== node.state.clusterId) return await node.consensus.propose(join);
+  const state = await node.consensus.read();
   const predecessor = state.members.get(nodeId);
   const isVacant = predecessor === undefined || predecessor.state === "left";
   if (!isVacant || state.removed?.has(incarnation) || !inRaft(node, (conf) => isMember(conf, nodeId)))
-    return await node.propose(join);
+    return await node.consensus.propose(join);
   const departure = departureOf(node, state, nodeId);
   // A wiped disk can never hand over its remaining data, so the cluster stops waiting for it.
   if (predecessor !== undefined && departure.isSilent) {
     for (const command of removalCommands(departure, { mayReturn: true, atMs: join.atMs }))
-      await node.propose(command);
+      await node.consensus.propose(command);
   }
   throw new ClusterRefusal(
     "CLUSTER_NOT_YET",
@@ -70,6 +72,6 @@ export async function admit(node: Admitter, join: CommandOf<"join">): Promise<Cl
 
 /** Whether the newest or the committed membership of Raft passes a test. True while the log cannot be used, which is the safe answer. */
 function inRaft(node: Observer, test: (conf: ConfState) => boolean): boolean {
-  const status = node.raftStatus();
+  const status = node.consensus.raftStatus();
   return status === undefined || test(status.conf) || test(status.committedConf);
 }

@@ -1,25 +1,19 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { assertNotRemoved, ClusterRefusal, type ClusterState } from "@mon/cluster";
-import type { BrokerLoadSchema, CopyProgressSchema, PeerService } from "@mon/proto";
+import type { PeerService } from "@mon/proto";
 import { RaftError } from "@mon/raft";
 import type { ClusterIdentity } from "../joining/identity-file.ts";
 import type { FoundPeer } from "../joining/peer-survey.ts";
 import { type Admitter, admit, reportedState } from "../members/departures.ts";
-import type { HealthReport } from "../members/member-health.ts";
+import type { OwnStatus } from "../members/own-status.ts";
+import type { ClusterPeers } from "./cluster-peers.ts";
 import type { PeerGate } from "./peer-gate.ts";
 import { refusalTrailer } from "./refusal-trailer.ts";
 
-/** The member that answers; `ClusterNode` documents the methods. */
+/** The member that answers. */
 interface AnsweringMember extends Admitter {
-  readonly nodeId: string;
-  readonly stalledMs: number;
-  readonly splits: { readonly partitions: number } | undefined;
-  readonly unreachableNodeIds: string[];
-  readonly healthReport: HealthReport | undefined;
-  takesReports(nodeId: string): boolean;
-  copyingOf(nodeId: string): MessageInitShape<typeof CopyProgressSchema> | undefined;
-  loadOf(nodeId: string): MessageInitShape<typeof BrokerLoadSchema> | undefined;
+  readonly peers: Pick<ClusterPeers, "silentMsOf" | "takesReports" | "copyingOf" | "loadOf">;
+  readonly status: OwnStatus;
 }
 
 export interface PeerServiceDeps {
@@ -84,20 +78,20 @@ export function createPeerService({
         );
       }
       gate.assertMember(context, nodeId);
-      const status = node.raftStatus();
-      const copying = node.copyingOf(known.nodeId);
-      const load = node.loadOf(known.nodeId);
+      const status = node.consensus.raftStatus();
+      const copying = node.peers.copyingOf(known.nodeId);
+      const load = node.peers.loadOf(known.nodeId);
       return {
         incarnation: known.incarnation,
         timeMs: BigInt(Date.now()),
         ringEpoch: BigInt(node.state.ring.epoch),
-        refusesCopies: !node.takesReports(known.nodeId),
+        refusesCopies: !node.peers.takesReports(known.nodeId),
         uptimeMs: BigInt(Math.round(process.uptime() * 1_000)),
-        stalledMs: BigInt(Math.round(node.stalledMs)),
-        partitions: node.splits?.partitions ?? 0,
-        unreachableNodeIds: node.unreachableNodeIds,
+        stalledMs: BigInt(Math.round(node.status.stalledMs)),
+        partitions: node.status.splits?.partitions ?? 0,
+        unreachableNodeIds: node.status.unreachableNodeIds,
         leadsTerm: BigInt(status?.role === "leader" ? status.term : 0),
-        ...node.healthReport,
+        ...node.status.healthReport,
         ...(copying !== undefined && { copying }),
         ...(load !== undefined && { load }),
       };

@@ -4,16 +4,15 @@ import type { BackupMembership } from "@mon/backup-storage";
 import { ringIdOf } from "@mon/backup-storage/internal";
 import type { ClusterState } from "@mon/cluster";
 import { encodeStateBackup } from "@mon/cluster";
-import type { VersionsState } from "@mon/config/versions";
 import { newestOf } from "@mon/config/versions";
 import { pause } from "@mon/runtime";
-import type { AgreedLog } from "../agreement/agreed-log.ts";
+import { agreedVersions } from "@mon/shared-state/internal";
+import type { Consensus } from "../agreement/consensus.ts";
 
 /** What a backup needs of a cluster member. */
-interface Member extends Pick<AgreedLog, "read" | "snapshot"> {
+interface Member {
   readonly state: ClusterState;
-  readonly configVersions: { readonly state: VersionsState };
-  raftStatus(): { readonly applied: number } | undefined;
+  readonly consensus: Pick<Consensus, "read" | "snapshot" | "sharedLog" | "raftStatus">;
 }
 
 /** The delay between attempts to reach a majority, in milliseconds. */
@@ -32,9 +31,9 @@ export class ClusterBackup {
 
   /** Returns the content of a `cluster.backup` file. */
   async file(): Promise<Uint8Array> {
-    const { state, configVersions } = this.#member;
-    const { number, settings } = newestOf(configVersions.state);
-    const snapshot = await this.#member.snapshot();
+    const { state, consensus } = this.#member;
+    const { number, settings } = newestOf(agreedVersions(consensus.sharedLog).state);
+    const snapshot = await consensus.snapshot();
     // The snapshot contains the settings too, but earlier releases read only the `settings` field.
     return encodeStateBackup({ state, snapshot, createdAtMs: Date.now(), ...(number > 0 && { settings }) });
   }
@@ -44,7 +43,7 @@ export class ClusterBackup {
     const { clusterId, scope, ring, change } = this.#member.state;
     if (clusterId === "") return undefined;
     const brokerIds = scope === "local" ? ring.members.map(({ id }) => id) : [];
-    const appliedIndex = this.#member.raftStatus()?.applied ?? 0;
+    const appliedIndex = this.#member.consensus.raftStatus()?.applied ?? 0;
     const ringId = scope === "local" && change === undefined ? ringIdOf(this.#member.state) : undefined;
     return JSON.stringify({ clusterId, appliedIndex, brokerIds, ringId } satisfies BackupMembership);
   }
@@ -71,7 +70,7 @@ export class ClusterBackup {
     while (!timeout.aborted) {
       stopped.throwIfAborted();
       // A read fails during an election.
-      const state = await this.#member.read({ signal }).catch(() => undefined);
+      const state = await this.#member.consensus.read({ signal }).catch(() => undefined);
       if (state !== undefined && !this.#isReplaying()) return true;
       await pause(retryMs, signal);
     }

@@ -1,13 +1,13 @@
 import { ClusterRefusal, type ClusterState, type Member } from "@mon/cluster";
 import type { ScaledBroker, ScaledCluster, ScalingMembers } from "@mon/hostmgr/scaling";
-import type { ClusterNode } from "../cluster-node.ts";
+import type { ClusterMember } from "../cluster-member.ts";
 import { departureOf } from "../members/departures.ts";
 
 /** Three voters tolerate one failure, so scaling in keeps that many. Additional voters may be removed like any other broker. */
 const votersMin = 3;
 
 /** Adapts the cluster's membership to the interface that the scaler uses. */
-export function scaledMembers(cluster: ClusterNode): ScalingMembers {
+export function scaledMembers(cluster: ClusterMember): ScalingMembers {
   const atMs = (): number => Date.now();
   return {
     of(nodeId) {
@@ -20,13 +20,13 @@ export function scaledMembers(cluster: ClusterNode): ScalingMembers {
     async leave(nodeId, options) {
       const member = cluster.state.members.get(nodeId)?.state;
       if (member !== undefined && member !== "left")
-        await cluster.propose({ kind: "leave", nodeId, atMs: atMs() }, options);
+        await cluster.consensus.propose({ kind: "leave", nodeId, atMs: atMs() }, options);
     },
     async return(nodeId, options) {
       const { change } = cluster.state;
       const hasBegun = change?.wish.kind === "remove" && change.wish.nodeId === nodeId;
       const reason = `${nodeId} does not hand over in time`;
-      await cluster.propose(
+      await cluster.consensus.propose(
         hasBegun
           ? { kind: "abort", epoch: change.ring.epoch, reason, atMs: atMs() }
           : { kind: "return", nodeId, atMs: atMs() },
@@ -35,7 +35,7 @@ export function scaledMembers(cluster: ClusterNode): ScalingMembers {
     },
     async forget(nodeId, options) {
       try {
-        await cluster.propose({ kind: "remove", nodeId, atMs: atMs() }, options);
+        await cluster.consensus.propose({ kind: "remove", nodeId, atMs: atMs() }, options);
       } catch (error) {
         // It was removed already.
         if (!(error instanceof ClusterRefusal) || error.code !== "CLUSTER_UNKNOWN_MEMBER") throw error;
@@ -49,20 +49,20 @@ export function scaledMembers(cluster: ClusterNode): ScalingMembers {
  *
  * @param replaceAfterMs - a member that has been down for longer is not counted; 0 counts it indefinitely
  */
-export function scaledCluster(cluster: ClusterNode, replaceAfterMs: number): ScaledCluster {
+export function scaledCluster(cluster: ClusterMember, replaceAfterMs: number): ScaledCluster {
   const { members, ring } = cluster.state;
   const isCounted = ({ state, nodeId }: Member): boolean =>
     state === "active" ||
-    (state === "down" && (replaceAfterMs === 0 || (cluster.silentMsOf(nodeId) ?? 0) < replaceAfterMs));
+    (state === "down" && (replaceAfterMs === 0 || (cluster.peers.silentMsOf(nodeId) ?? 0) < replaceAfterMs));
   return {
     brokers: [...members.values()].filter(isCounted).map((member) => brokerOf(member, cluster)),
     replicationFactor: ring.parameters.replicationFactor,
-    voters: Math.min(cluster.raftStatus()?.conf.voters.length ?? 1, votersMin),
+    voters: Math.min(cluster.consensus.raftStatus()?.conf.voters.length ?? 1, votersMin),
   };
 }
 
-function brokerOf({ nodeId, zone, state, sinceMs }: Member, cluster: ClusterNode): ScaledBroker {
-  const { cpu, memory, agentConnections, ackP95Ms } = cluster.loadOf(nodeId) ?? {};
+function brokerOf({ nodeId, zone, state, sinceMs }: Member, cluster: ClusterMember): ScaledBroker {
+  const { cpu, memory, agentConnections, ackP95Ms } = cluster.peers.loadOf(nodeId) ?? {};
   return {
     nodeId,
     activeSinceMs: sinceMs,

@@ -16,14 +16,14 @@ import {
 } from "@mon/proto";
 import { answered, scalingPart } from "@mon/shared-state/internal";
 import type { AgreedPart } from "../agreement/agreed-log.ts";
-import type { ClusterNode } from "../cluster-node.ts";
+import type { ClusterMember } from "../cluster-member.ts";
 import { memberOf } from "../members/cluster-service.ts";
 import type { Scaling } from "./scaling.ts";
 
 export interface ScalingServiceDeps {
   readonly config: BrokerConfig;
   /** Undefined for a standalone broker, which refuses all these calls. */
-  readonly cluster: ClusterNode | undefined;
+  readonly cluster: ClusterMember | undefined;
   readonly scaling: Scaling | undefined;
 }
 
@@ -47,7 +47,7 @@ export function createScalingService({
 }: ScalingServiceDeps): ServiceImpl<typeof ScalingService> {
   const { provider } = config.scaling;
   const settings = (): BrokerConfig["scaling"] => scaling?.settings ?? config.scaling;
-  const assertOn = (): ClusterNode => {
+  const assertOn = (): ClusterMember => {
     const member = memberOf(cluster);
     if (scaling?.isOn === true) return member;
     throw new ConnectError(
@@ -71,7 +71,7 @@ export function createScalingService({
         ...(last !== undefined && { decision: decisionMessage(last) }),
         actions: actions.filter((action) => !isOver(action)).map(actionMessage),
         loads: share.map((nodeId) => {
-          const load = member.loadOf(nodeId);
+          const load = member.peers.loadOf(nodeId);
           return { nodeId, ...(load !== undefined && { load }) };
         }),
         ...(await orphansIn(scaling)),
@@ -114,8 +114,8 @@ export function createScalingService({
   };
 }
 
-function scalingOf(member: ClusterNode): AgreedPart<ScalingFsm, ScalingCommand, never> {
-  return member.part(scalingPart);
+function scalingOf(member: ClusterMember): AgreedPart<ScalingFsm, ScalingCommand, never> {
+  return member.consensus.part(scalingPart);
 }
 
 async function orphansIn(scaling: Scaling | undefined): Promise<{ orphans?: string[]; problem?: string }> {

@@ -11,13 +11,13 @@ import {
 import { type Logger, systemClock } from "@mon/runtime";
 import { scalingPart } from "@mon/shared-state/internal";
 import type { AgreedPart } from "../agreement/agreed-log.ts";
-import type { ClusterNode } from "../cluster-node.ts";
+import type { ClusterMember } from "../cluster-member.ts";
 import { scaledCluster, scaledMembers } from "./scaled-members.ts";
 
 /** The dependencies of {@link Scaling}. */
 export interface ScalingDeps {
   readonly config: BrokerConfig;
-  readonly cluster: ClusterNode;
+  readonly cluster: ClusterMember;
   /** Undefined when nothing adds or removes brokers. */
   readonly provider: BrokerProvider | undefined;
   readonly logger: Logger;
@@ -47,7 +47,7 @@ export class Scaling {
   constructor(deps: ScalingDeps) {
     this.#deps = deps;
     this.#config = deps.config;
-    this.#agreed = deps.cluster.part(scalingPart);
+    this.#agreed = deps.cluster.consensus.part(scalingPart);
     this.#members = scaledMembers(deps.cluster);
     this.#provider = deps.provider;
   }
@@ -103,7 +103,7 @@ export class Scaling {
   }
 
   #checkLeadership(): void {
-    const status = this.#deps.cluster.raftStatus();
+    const status = this.#deps.cluster.consensus.raftStatus();
     const term = status?.role === "leader" ? status.term : undefined;
     if (term === this.#term) return;
     this.#term = term;
@@ -117,7 +117,7 @@ export class Scaling {
     if (term === undefined || term !== this.#term) return;
     try {
       // The read completes once all entries of earlier terms are applied. Before that, the state of an action could be stale.
-      await this.#deps.cluster.read({ signal: this.#stopped.signal });
+      await this.#deps.cluster.consensus.read({ signal: this.#stopped.signal });
     } catch {
       // This broker has lost the leadership or its majority. The next check tries again.
       this.#term = undefined;
@@ -148,7 +148,7 @@ export class Scaling {
         },
         // The name includes the cluster id, because a recovered cluster may share machines with what is left of the old one.
         nameOf: (begun) => `scaled-${hash("sha256", cluster.clusterId).slice(0, 6)}-${begun + 1}`,
-        stepDown: (options) => cluster.transferLeadership(undefined, options),
+        stepDown: (options) => cluster.consensus.transferLeadership(undefined, options),
         onFault: (error, action) =>
           logger.warn({ err: error, nodeId: action?.nodeId }, "scaling action failed"),
       },

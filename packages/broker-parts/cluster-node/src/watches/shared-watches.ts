@@ -1,7 +1,7 @@
 import type { ConnectRouter } from "@connectrpc/connect";
 import { ReplicaService } from "@mon/proto";
 import type { WatchHub } from "@mon/rpc";
-import type { ClusterNode } from "../cluster-node.ts";
+import type { ClusterPeers } from "../peers/cluster-peers.ts";
 import type { PeerRoutes } from "../peers/member-services.ts";
 import type { PeerGate } from "../peers/peer-gate.ts";
 import { createWatchService, watchPeer } from "./peer-watch.ts";
@@ -9,7 +9,7 @@ import { WatchUnion } from "./watch-union.ts";
 
 /** The dependencies of {@link SharedWatches}. */
 export interface SharedWatchesDeps {
-  readonly cluster: Pick<ClusterNode, "nodeId" | "state" | "peer">;
+  readonly cluster: Pick<ClusterPeers, "nodeId" | "state" | "peer">;
   /** What this broker stores. */
   readonly watchHub: WatchHub;
   /** Aborted when the broker stops. */
