@@ -234,6 +234,17 @@ describe("the cleaner", () => {
     expect(await server.redis.pttl("other:metrics:{web-1}:1")).toBe(-1);
   });
 
+  it("gives each restored index an expiry, in whatever order the scan finds the keys", async () => {
+    const store = await open();
+    const hostIds = Array.from({ length: 300 }, (_, i) => `web-${i}`);
+    const indexKeys = hostIds.map((hostId) => indexKey.replace("web-1", hostId));
+    await store.write(hostIds.map((hostId) => report(t, 1, hostId)));
+    expect(await server.redis.del(indexKeys)).toBe(300);
+    await store.clean();
+    const ttlsMs = await Promise.all(indexKeys.map((key) => server.redis.pttl(key)));
+    expect(Math.min(...ttlsMs)).toBeGreaterThan(0);
+  });
+
   it("is not stopped by a malformed last value, and removes it", async () => {
     const store = await open();
     await store.write([report(t)]);

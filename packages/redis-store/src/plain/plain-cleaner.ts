@@ -172,8 +172,14 @@ export class PlainCleaner {
       return;
     }
     await this.#correctExpiry(hostId, key, Number(ttlMs), expireAtMs, expireAtMs);
-    if (score === null)
-      await this.#count("blocksFound", hostId, [["ZADD", keys.index(hostId), timestampMs, key]]);
+    if (score !== null) return;
+    const index = keys.index(hostId);
+    await this.#count("blocksFound", hostId, [["ZADD", index, timestampMs, key]]);
+    // A new index needs an expiry, and the scan may have checked its host already.
+    const [indexTtlMs] = await servers.read(hostId, [["PTTL", index]]);
+    if (indexTtlMs !== noExpiry) return;
+    const indexExpiryMs = expiryOf(Math.max(nowMs, timestampMs), options.retentionMs(hostId));
+    await this.#change(hostId, [["PEXPIREAT", index, indexExpiryMs]]);
   }
 
   /** Corrects the expiry of a host's other keys, and makes sure that the list of hosts names it. */
