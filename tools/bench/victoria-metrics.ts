@@ -28,9 +28,12 @@ function unpacked(): string | undefined {
   return vmagent && path.join(path.dirname(vmagent), command);
 }
 
-/** Returns the name and version from Debian's package data, because the program does not know its own version. */
+/** Returns the name and version. Debian's build does not know its version, so that comes from the package data. */
 export function describeVictoriaMetrics(): string {
   try {
+    const own = execFileSync(findVictoriaMetrics(), ["--version"], { encoding: "utf8" });
+    const version = /-v(\d+\.\d+\.\d+)/.exec(own)?.[1];
+    if (version !== undefined) return `${command} ${version}`;
     const query =
       findVictoriaMetrics() === unpacked() ? "apt-cache show --no-all-versions" : "dpkg-query --status";
     const [program, ...args] = [...query.split(" "), command];

@@ -31,7 +31,6 @@ usage: npm run bench -- kubernetes [options]
   --store <kind>         where mon keeps the data: level, or redis on a server of its own (default level)
   --rounds <n>           times that each query is asked, of which the first is shown on its own (default 4)
   --peer <name>          victoria-metrics, or prometheus, with which the results are compared too (default victoria-metrics)
-  --peer-version <text>  the version to report, for a peer that is not from Debian's package
   --rules <file>         a JSON list of { "name", "expr" } (default ${defaultRules}, if it exists)
   --set <key=value>      a setting of the broker; may be repeated
   --write                also writes docs/benchmarks/kubernetes.md, kubernetes-redis.md or kubernetes-prometheus.md
@@ -55,7 +54,6 @@ const options = {
   store: { type: "string", default: "level" },
   rounds: { type: "string", default: "4" },
   peer: { type: "string", default: "victoria-metrics" },
-  "peer-version": { type: "string" },
   rules: { type: "string" },
   set: { type: "string", multiple: true },
   write: { type: "boolean", default: false },
@@ -86,8 +84,7 @@ async function main(): Promise<void> {
   };
   if (values.ended !== "0" && run.churnPercent === 0)
     throw new UsageError("--ended: expected a --churn above 0 with it");
-  const found = isPrometheus ? await describePrometheus() : describeVictoriaMetrics();
-  const version = values["peer-version"] === undefined ? found : `${peer} ${values["peer-version"]}`;
+  const version = isPrometheus ? await describePrometheus() : describeVictoriaMetrics();
   const machine = describeMachine([version]);
   for (const doubt of machineDoubts(machine)) console.error(doubt);
 

@@ -27,7 +27,6 @@ usage: npm run bench -- writes [options]
   --scrapes <n>          scrapes of each host that are measured (default 45)
   --runs <n>             repeats all cases, and prints medians and ranges (default 1)
   --script <file>        the entry point of another build of the broker, such as an earlier release
-  --peer-version <text>  the version to report, for a VictoriaMetrics that is not from Debian's package
   --set <key=value>      a setting of the brokers; may be repeated
   --write                also writes docs/benchmarks/writes.md
   --help                 shows this
@@ -47,7 +46,6 @@ const options = {
   scrapes: { type: "string", default: "45" },
   runs: { type: "string", default: "1" },
   script: { type: "string" },
-  "peer-version": { type: "string" },
   set: { type: "string", multiple: true },
   write: { type: "boolean", default: false },
   help: { type: "boolean", default: false },
@@ -106,8 +104,7 @@ async function main(): Promise<void> {
 
 function nameOf(kind: Servers): string {
   if (kind !== peer) return kind === 1 ? "one broker" : `${kind} brokers`;
-  const found = describeVictoriaMetrics();
-  return values["peer-version"] === undefined ? found : `${peer} ${values["peer-version"]}`;
+  return describeVictoriaMetrics();
 }
 
 async function measure(kind: Servers, load: Load): Promise<WriteCost> {
