@@ -16,6 +16,7 @@ const samples: Readonly<Record<string, readonly unknown[]>> = {
   ConfigError: [[]],
   EncodingError: ["UTF-16", "save it as UTF-8"],
   HostIoError: ["HOST_IO_NO_ANSWER", "no answer"],
+  InvalidInputError: ["expected a port, got 0"],
   LevelDbError: ["/data/CURRENT", "missing"],
   MalformedInput: ["line 3: expected a value"],
   MessageError: ["MESSAGE_INVALID", "hosts[2]", "no text"],

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { ClientOptions } from "@mon/client";
 import { EncodingError, pemOf, textOf } from "@mon/config-file/text";
 import type { Settings } from "./settings.ts";
@@ -31,7 +32,7 @@ function tokenOf({ token, tokenFile }: Settings): string | undefined {
   if (/^[!-~]{1,200}$/.test(text.trim())) return text.trim();
   // The error omits the invalid value, because it may be some other secret.
   const from = tokenFile === undefined ? "MON_AGENT_TOKEN" : "--token-file";
-  throw new RangeError(`${from} has no valid token`);
+  throw new InvalidInputError(`${from} has no valid token`);
 }
 
 /** Reads the secret that signs beacons; undefined if beacons are off. @throws {RangeError} as {@link credentialsOf} does */
@@ -39,15 +40,18 @@ export function beaconSecretOf({ beaconSecretFile }: Settings): string | undefin
   if (beaconSecretFile === undefined) return undefined;
   const secret = readNamed("--beacon-secret-file", beaconSecretFile, textOf).trim();
   if (secret.length >= 16) return secret;
-  throw new RangeError(`expected --beacon-secret-file to have at least 16 characters, got ${secret.length}`);
+  throw new InvalidInputError(
+    `expected --beacon-secret-file to have at least 16 characters, got ${secret.length}`,
+  );
 }
 
 function readNamed<Content>(flag: string, file: string, contentOf: (bytes: Buffer) => Content): Content {
   try {
     return contentOf(readFileSync(file));
   } catch (cause) {
-    if (cause instanceof EncodingError) throw new RangeError(`${flag}, ${file}: ${cause.message}`, { cause });
+    if (cause instanceof EncodingError)
+      throw new InvalidInputError(`${flag}, ${file}: ${cause.message}`, { cause });
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new RangeError(`cannot read the file of ${flag}: ${reason}`, { cause });
+    throw new InvalidInputError(`cannot read the file of ${flag}: ${reason}`, { cause });
   }
 }

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { isInvalidDocument } from "@mon/base/internal-errors";
 import "./footprint.ts";
 import "./jitless.ts";
 import { constants } from "node:os";
@@ -50,7 +51,7 @@ async function main(): Promise<number> {
     beaconSecret = beaconSecretOf(settings);
     createScraper = await loadScraping(settings, log);
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
+    if (!isInvalidDocument(error)) throw error;
     process.stderr.write(`error: ${error.message}\n`);
     return exitCodes.usage;
   }

@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { parseDuration } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { type AckDurability, resolveOptions } from "@mon/client";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import type { BeaconGroup } from "./beacon.ts";
@@ -243,7 +244,7 @@ export function settingsFrom(
     return resolve(command.opts<Flags>(), process.env.MON_AGENT_TOKEN || undefined);
   } catch (error) {
     if (error instanceof CommanderError) return { isUsageError: error.exitCode !== 0 };
-    if (error instanceof RangeError) {
+    if (error instanceof InvalidInputError) {
       console.error(`error: ${error.message}\n`);
       return { isUsageError: true };
     }
@@ -255,20 +256,21 @@ function resolve(flags: Flags, token: string | undefined): Settings {
   const brokers = flags.broker ?? ["http://127.0.0.1:7400"];
   resolveOptions({ brokers });
   const plain = flags.ca === undefined ? undefined : brokers.find((broker) => !broker.startsWith("https:"));
-  if (plain !== undefined) throw new RangeError(`expected https:// brokers with --ca, got ${plain}`);
+  if (plain !== undefined) throw new InvalidInputError(`expected https:// brokers with --ca, got ${plain}`);
   if ((flags.cert === undefined) !== (flags.key === undefined))
-    throw new RangeError("--cert and --key must be used together");
+    throw new InvalidInputError("--cert and --key must be used together");
   const host = flags.listen?.host;
   const isHeard = host !== undefined && (isIP(host) !== 6 || host === "::");
   if (flags.beaconSecretFile !== undefined && !isHeard)
-    throw new RangeError(
+    throw new InvalidInputError(
       "--beacon-secret-file requires --listen with an IPv4 address that brokers can reach",
     );
-  if (flags.json && !flags.print && !flags.once) throw new RangeError("--json requires --print or --once");
+  if (flags.json && !flags.print && !flags.once)
+    throw new InvalidInputError("--json requires --print or --once");
   if (flags.bufferSize !== undefined && !flags.dataDir)
-    throw new RangeError("--buffer-size requires --data-dir");
+    throw new InvalidInputError("--buffer-size requires --data-dir");
   if (flags.scrapeGroup !== undefined && !(flags.prometheusConfig ?? flags.scrapeConfig ?? flags.scrape))
-    throw new RangeError("--scrape-group requires --prometheus-config, --scrape-config or --scrape");
+    throw new InvalidInputError("--scrape-group requires --prometheus-config, --scrape-config or --scrape");
   const task = flags.print ? "print" : flags.once ? "once" : "report";
   const name = hostname();
   const hostId = flags.hostId ?? hostIdFromName(name);
@@ -306,14 +308,14 @@ function resolve(flags: Flags, token: string | undefined): Settings {
 function chosenCollectors(include: readonly string[] | undefined, exclude: readonly string[] | undefined) {
   const chosen = new Set(include === undefined ? collectorNames : include.map(collectorName));
   for (const name of exclude ?? []) chosen.delete(collectorName(name));
-  if (chosen.size === 0) throw new RangeError("no collector is left: check --include and --exclude");
+  if (chosen.size === 0) throw new InvalidInputError("no collector is left: check --include and --exclude");
   return chosen;
 }
 
 function collectorName(name: string): CollectorName {
   const known = collectorNames.find((each) => each === name);
   if (known !== undefined) return known;
-  throw new RangeError(`expected a collector (${collectorNames.join(", ")}), got ${name}`);
+  throw new InvalidInputError(`expected a collector (${collectorNames.join(", ")}), got ${name}`);
 }
 
 function collectList(value: string, before: readonly string[] | undefined): string[] {

@@ -1,4 +1,5 @@
 import type { AlertmanagerEndpoint, PrometheusSettings } from "@mon/alert-node";
+import { isInvalidDocument } from "@mon/base/internal-errors";
 import { type AlertsConfig, ConfigError } from "@mon/config";
 import { createTargetSource } from "@mon/hostmgr-node/targets";
 import {
@@ -33,7 +34,7 @@ export function readPrometheusFile({
   try {
     return loadPrometheusConfig(file, { env: process.env, routesAlerts: alertmanagerConfig !== undefined });
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
+    if (!isInvalidDocument(error)) throw error;
     const message = error.message.replace(`${file}: `, "");
     throw new ConfigError([
       {

@@ -4,6 +4,7 @@ import {
   Routing,
   readAlertmanagerConfig,
 } from "@mon/alerts/internal/routing";
+import { isInvalidDocument } from "@mon/base/internal-errors";
 import { ConfigSection } from "@mon/config-file/internal";
 import { Labels } from "@mon/promql";
 import { problemsError } from "./errors.ts";
@@ -28,6 +29,6 @@ export async function explainRouteInFile(
       problems: unsupported.map(({ field, message }) => `${path}: ${field}: ${message}`),
     };
   } catch (error) {
-    throw error instanceof RangeError ? problemsError([`${path}: ${error.message}`], error) : error;
+    throw isInvalidDocument(error) ? problemsError([`${path}: ${error.message}`], error) : error;
   }
 }

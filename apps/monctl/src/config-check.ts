@@ -4,6 +4,7 @@ import { parseRuleFile, type Rule, starterRules } from "@mon/alerts";
 import { NotificationTemplates, undefinedTemplates } from "@mon/alerts/internal/receivers";
 import { readAlertmanagerConfig } from "@mon/alerts/internal/routing";
 import { isLocalAddress } from "@mon/base/address";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
 import { type ConfigSection, type Finding, hasPrometheusRule } from "@mon/config-file/internal";
 import { pemOf, textOf } from "@mon/config-file/text";
 import {
@@ -76,7 +77,7 @@ function checkFile(file: string, options: ReadOptions): CheckedFile {
       ...(kind === "prometheus" ? checkPrometheus(root, options) : checkAlertmanager(root)),
     };
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
+    if (!isInvalidDocument(error)) throw error;
     return { file, kind, errors: [error.message], findings: [] };
   }
 }
@@ -91,7 +92,7 @@ function isRuleManifest(file: string): boolean {
 }
 
 function kindOf({ names }: ConfigSection): CheckedFile["kind"] {
-  if (names.length === 0) throw new RangeError("the file is empty");
+  if (names.length === 0) throw new InvalidInputError("the file is empty");
   if (names.includes("scrape_configs")) return "prometheus";
   if (names.some((name) => alertmanagerSections.includes(name))) return "alertmanager";
   return names.includes("groups") ? "rules" : "prometheus";

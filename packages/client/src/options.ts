@@ -1,4 +1,5 @@
 import type { SecureClientSessionOptions } from "node:http2";
+import { InvalidInputError } from "@mon/base/internal-errors";
 
 /** TLS material for `https:` brokers, as in `node:tls`. */
 export type ClientTls = Pick<
@@ -137,20 +138,24 @@ const ranges: Readonly<Record<string, readonly [min: number, max: number]>> = {
 export function resolveOptions(options: ClientOptions): ResolvedOptions {
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
   for (const name of Object.keys(given)) {
-    if (name !== "brokers" && !(name in defaults)) throw new RangeError(`unknown option ${name}`);
+    if (name !== "brokers" && !(name in defaults)) throw new InvalidInputError(`unknown option ${name}`);
   }
   const resolved: ResolvedOptions = { ...defaults, ...given, brokers: resolveBrokers(options.brokers) };
   for (const [name, [min, max]] of Object.entries(ranges)) {
     const value = resolved[name as keyof ResolvedOptions];
     if (typeof value !== "number" || !Number.isInteger(value) || value < min || value > max) {
-      throw new RangeError(`expected ${name} to be an integer from ${min} to ${max}, got ${String(value)}`);
+      throw new InvalidInputError(
+        `expected ${name} to be an integer from ${min} to ${max}, got ${String(value)}`,
+      );
     }
   }
   if (resolved.durability !== "stored" && resolved.durability !== "queued") {
-    throw new RangeError(`expected durability to be stored or queued, got ${String(resolved.durability)}`);
+    throw new InvalidInputError(
+      `expected durability to be stored or queued, got ${String(resolved.durability)}`,
+    );
   }
   if (resolved.backoffMsMax < resolved.backoffMsMin) {
-    throw new RangeError(
+    throw new InvalidInputError(
       `expected backoffMsMax to be at least backoffMsMin (${resolved.backoffMsMin}), got ${resolved.backoffMsMax}`,
     );
   }
@@ -159,7 +164,7 @@ export function resolveOptions(options: ClientOptions): ResolvedOptions {
 
 function resolveBrokers(brokers: unknown): readonly string[] {
   if (!Array.isArray(brokers) || brokers.length === 0) {
-    throw new RangeError("expected brokers to name at least one address");
+    throw new InvalidInputError("expected brokers to name at least one address");
   }
   return Object.freeze(brokers.map((address, index) => resolveBroker(address, index)));
 }
@@ -167,12 +172,14 @@ function resolveBrokers(brokers: unknown): readonly string[] {
 function resolveBroker(address: unknown, index: number): string {
   const [zone] = /%[^\]]+(?=\])/.exec(String(address)) ?? [];
   if (zone !== undefined) {
-    throw new RangeError(`expected brokers[${index}] without the zone id ${zone}, got ${String(address)}`);
+    throw new InvalidInputError(
+      `expected brokers[${index}] without the zone id ${zone}, got ${String(address)}`,
+    );
   }
   const url = typeof address === "string" && URL.canParse(address) ? new URL(address) : undefined;
   const isOrigin = url?.pathname === "/" && url.search === "" && url.hash === "" && url.username === "";
   if (url === undefined || !isOrigin || (url.protocol !== "http:" && url.protocol !== "https:")) {
-    throw new RangeError(
+    throw new InvalidInputError(
       `expected brokers[${index}] to be http://host:port or https://host:port, got ${String(address)}`,
     );
   }

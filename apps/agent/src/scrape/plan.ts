@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { assertDistinct, loadPrometheusConfig, staticTargets, targetOf } from "@mon/prometheus-config";
 import type { Logger } from "pino";
 import type { Settings } from "../settings.ts";
@@ -41,7 +42,7 @@ export function loadPlan(settings: Settings, log: Logger): LoadedPlan {
       sources.length > 0 || staticGroups.some(({ targets }) => targets.length > 0),
   );
   if (scrapeOnly && !hasTargets)
-    throw new RangeError(
+    throw new InvalidInputError(
       `${file}: the file has no target: add scrape_configs with static_configs or a service discovery`,
     );
   assertDistinct([...named, ...(scrapeOnly ? jobs.flatMap(staticTargets) : [])]);

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { Authority } from "@mon/certificates";
 import type { ClusterMember } from "@mon/cluster-node/internal";
 import { type BrokerConfig, ConfigError } from "@mon/config";
@@ -24,7 +25,7 @@ export async function createProvider(from: ProviderSource): Promise<BrokerProvid
   try {
     return await providerBy(from);
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
+    if (!(error instanceof InvalidInputError)) throw error;
     const value = JSON.stringify(from.config.scaling.provider);
     const place = { origin: "default", source: "this machine" } as const;
     const expected = "a provider that works here";

@@ -1,4 +1,5 @@
 import { KubeConfig } from "@kubernetes/client-node";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { KubernetesProvider } from "@mon/hostmgr-node/kubernetes";
 
 /** Creates a provider from the default kubeconfig or the pod's service account. @throws {RangeError} if that cannot be loaded */
@@ -7,7 +8,7 @@ export function podsOf(statefulSet: string): KubernetesProvider {
   try {
     kubeConfig.loadFromDefault();
   } catch (error) {
-    throw new RangeError(`cannot load a kubeconfig: ${String(error)}`, { cause: error });
+    throw new InvalidInputError(`cannot load a kubeconfig: ${String(error)}`, { cause: error });
   }
   return new KubernetesProvider({ statefulSet, kubeConfig });
 }

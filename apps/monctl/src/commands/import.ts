@@ -1,3 +1,4 @@
+import { isInvalidDocument } from "@mon/base/internal-errors";
 import type { LabelPair } from "@mon/prometheus/formats";
 import { type Command, Option } from "commander";
 import { type Choose, type Context, commonFormats } from "../context.ts";
@@ -227,7 +228,7 @@ async function droppedLabels(
         output.note(`${field}: ${message}; set it, or use --drop-label`);
     return [...named, ...externalLabels];
   } catch (cause) {
-    if (!(cause instanceof RangeError)) throw cause;
+    if (!isInvalidDocument(cause)) throw cause;
     throw new MonctlError("MONCTL_USAGE", `--drop-external-labels: ${cause.message}`, { cause });
   }
 }

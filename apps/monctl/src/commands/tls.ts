@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { formatHostAndPort, parseHostAndPort } from "@mon/base/address";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { Authority, createKeyPair, provePossession } from "@mon/certificates";
 import {
   certifiedNameOf,
@@ -387,12 +388,13 @@ function certified(
   ];
 }
 
-/** Runs a function, and converts its `RangeError` to a usage error. */
+/** Runs a function, and converts its `InvalidInputError` to a usage error. */
 function checked<Result>(run: () => Result): Result {
   try {
     return run();
   } catch (error) {
-    if (error instanceof RangeError) throw new MonctlError("MONCTL_USAGE", error.message, { cause: error });
+    if (error instanceof InvalidInputError)
+      throw new MonctlError("MONCTL_USAGE", error.message, { cause: error });
     throw error;
   }
 }

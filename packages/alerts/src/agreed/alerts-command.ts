@@ -1,4 +1,5 @@
 import { asNewerVersion } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { Acknowledgement } from "../notify/acknowledgement.ts";
 import type { Silence } from "../notify/silence.ts";
 
@@ -70,7 +71,7 @@ export function encodeAlertsCommand({
   change,
 }: AlertsCommand<AlertsChange | AcknowledgementChange>): Uint8Array {
   const problem = problemOf(change);
-  if (problem !== undefined) throw new RangeError(problem);
+  if (problem !== undefined) throw new InvalidInputError(problem);
   return Buffer.from(JSON.stringify({ version: alertsCommandVersion, atMs, change }));
 }
 

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { ConfigSection } from "@mon/config-file/internal";
 import type { Labels } from "@mon/promql";
 import type { Matcher } from "@mon/store";
@@ -73,7 +74,7 @@ export function parseMatcher(text: string): Matcher {
   const [, name = "", operator, value = ""] = matcherPattern.exec(text) ?? [];
   const type = operators.find((each) => each === operator);
   if (type === undefined)
-    throw new RangeError(`expected a matcher such as severity="critical", got ${text || "nothing"}`);
+    throw new InvalidInputError(`expected a matcher such as severity="critical", got ${text || "nothing"}`);
   return { label: unquote(name), type, value: unquote(value) };
 }
 
@@ -81,7 +82,7 @@ export function parseMatcher(text: string): Matcher {
 function unquote(text: string): string {
   const [, quoted, plain] = /^(?:"((?:[^"\\]|\\.)*)"|((?:[^"\\]|\\.)*\\?))$/s.exec(text) ?? [];
   const content = quoted ?? plain;
-  if (content === undefined) throw new RangeError(`${text} has an unescaped double quote`);
+  if (content === undefined) throw new InvalidInputError(`${text} has an unescaped double quote`);
   return content.replaceAll(/\\([n"\\])/g, (_, character: string) => (character === "n" ? "\n" : character));
 }
 

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { ConfigSection } from "@mon/config-file/internal";
 import { allLabels, groupingDefaults } from "../notify/grouping.ts";
 import { parseNotificationTemplate } from "../template/alertmanager-functions.ts";
@@ -35,7 +36,7 @@ function readRoute(
   ancestors: readonly Omit<Route, "routes">[],
 ): Route {
   if (ancestors.length > depthMax)
-    throw new RangeError(`route: routes are nested more than ${depthMax} deep`);
+    throw new InvalidInputError(`route: routes are nested more than ${depthMax} deep`);
   const parent = ancestors.at(-1);
   const inherited = parent ?? { ...groupingDefaults, groupBy: [] };
   const receiver = section.string("receiver") || parent?.receiver;

@@ -1,4 +1,5 @@
 import { formatDuration } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { hasPrometheusRule } from "@mon/config-file/internal";
 import { parseYaml } from "@mon/config-file/yaml";
 import { Document, isCollection, LineCounter } from "yaml";
@@ -31,7 +32,7 @@ export function editRuleFile(text: string, { group, previous, rule }: RuleEdit):
   const index = previous ? rules.map(keyOf).indexOf(keyOf(previous)) : rules.length;
   if (index < 0) return undefined;
   if (rule && rules.some((other, i) => i !== index && keyOf(other) === keyOf(rule)))
-    throw new RangeError(`the group ${group} already has this rule`);
+    throw new InvalidInputError(`the group ${group} already has this rule`);
 
   const document: Document =
     groups.length === 0
@@ -39,7 +40,7 @@ export function editRuleFile(text: string, { group, previous, rule }: RuleEdit):
       : parseYaml(text, { lineCounter: new LineCounter(), merge: true });
   const isObject = document.get("kind") === "PrometheusRule" && document.errors.length === 0;
   if (groups.length > 0 && !isObject && hasPrometheusRule(text))
-    throw new RangeError(
+    throw new InvalidInputError(
       "the file has several Kubernetes objects: edit it, and apply it with monctl alert apply",
     );
   const groupPath = [...(isObject ? ["spec"] : []), "groups", groupIndex < 0 ? groups.length : groupIndex];
@@ -53,20 +54,23 @@ export function editRuleFile(text: string, { group, previous, rule }: RuleEdit):
     edited = document.toString({ lineWidth: 0 });
   } catch (cause) {
     // The library throws for a path through an alias, and for an alias whose anchor was removed.
-    throw new RangeError(sharedReason, { cause });
+    throw new InvalidInputError(sharedReason, { cause });
   }
 
   const result = validGroups(edited);
   const written = rule && result.find(({ name }) => name === group)?.rules[index];
-  if (keysExcept(result, written) !== keysExcept(groups, rules[index])) throw new RangeError(sharedReason);
+  if (keysExcept(result, written) !== keysExcept(groups, rules[index]))
+    throw new InvalidInputError(sharedReason);
   if (previous && written && keyOf(written) !== keyOf(rule))
-    throw new RangeError("a value that the rule inherits from its group or an anchor cannot be removed");
+    throw new InvalidInputError(
+      "a value that the rule inherits from its group or an anchor cannot be removed",
+    );
   return result.length === 0 ? "" : edited;
 }
 
 function validGroups(text: string): readonly RuleGroup[] {
   const { groups, problems } = parseRuleFile(text);
-  if (problems.length > 0) throw new RangeError(problems.map(({ message }) => message).join("; "));
+  if (problems.length > 0) throw new InvalidInputError(problems.map(({ message }) => message).join("; "));
   return groups;
 }
 

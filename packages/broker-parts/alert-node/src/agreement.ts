@@ -1,4 +1,5 @@
 import type { Acknowledgement, AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import {
   agreedAlerts,
   alertCollections,
@@ -42,8 +43,14 @@ export function backupsOf(
       return agreement.machine;
     },
     catchUp: async () => {},
-    propose: async ({ change }: { readonly change: AlertsChange | AcknowledgementChange }) =>
-      await ("alerts" in change ? agreement.proposeAcknowledgement?.(change) : agreement.propose(change)),
+    async propose({ change }: { readonly change: AlertsChange | AcknowledgementChange }): Promise<void> {
+      try {
+        await ("alerts" in change ? agreement.proposeAcknowledgement?.(change) : agreement.propose(change));
+      } catch (cause) {
+        // Other implementations of the interface refuse a change with a plain RangeError.
+        throw cause instanceof RangeError ? new InvalidInputError(cause.message, { cause }) : cause;
+      }
+    },
   };
   return alertCollections.map((collection) => {
     const backup = backupOf(collection, part, now);

@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { Rule } from "@mon/alerts";
 import { editRuleFile } from "@mon/alerts/internal/rule-edit";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
 import { type AlertRule, type EditRuleRequest, RuleKind } from "@mon/proto";
 import type { AlertAgreement } from "./agreement.ts";
 import { refusing } from "./refusing.ts";
@@ -50,7 +51,7 @@ function editedText(base: string, { file, group, previous, rule }: EditRuleReque
     });
     if (text !== undefined) return text;
   } catch (error) {
-    throw error instanceof RangeError ? new ConnectError(error.message, Code.InvalidArgument) : error;
+    throw isInvalidDocument(error) ? new ConnectError(error.message, Code.InvalidArgument) : error;
   }
   const reason = `the rule ${previous?.name} in ${file} was changed or removed after you opened it: open it again`;
   throw new ConnectError(reason, Code.Aborted);
@@ -60,7 +61,8 @@ function ruleOf({ kind, name, query, forMs, keepFiringForMs, labels, annotations
   const common = { name, query, labels: Object.entries(labels) };
   if (kind === RuleKind.RECORDING) return { kind: "recording", ...common };
   for (const durationMs of [forMs, keepFiringForMs])
-    if (durationMs < 0n) throw new RangeError(`expected a duration of at least 0 ms, got ${durationMs}`);
+    if (durationMs < 0n)
+      throw new InvalidInputError(`expected a duration of at least 0 ms, got ${durationMs}`);
   return {
     kind: "alerting",
     ...common,

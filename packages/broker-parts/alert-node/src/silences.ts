@@ -1,5 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type AlertsChange, encodeAlertsCommand, type Silence } from "@mon/alerts/agreed";
+import { InvalidInputError } from "@mon/base/internal-errors";
+import { StoreError } from "@mon/store";
 import { compileShortMatchers } from "@mon/store/internal";
 import type { AlertAgreement } from "./agreement.ts";
 import { AlertmanagerSilences } from "./alertmanager-silences.ts";
@@ -80,10 +82,13 @@ export class Silences {
     changedBy: string | undefined,
   ): Promise<Answered<Silence>> {
     const change = { type: "putSilence", silence, changedBy } as const;
-    await refusing(Code.InvalidArgument, async () => {
+    try {
       compileShortMatchers(silence.matchers);
       encodeAlertsCommand({ atMs: this.#deps.now(), change });
-    });
+    } catch (error) {
+      const isInvalid = error instanceof InvalidInputError || error instanceof StoreError;
+      throw isInvalid ? new ConnectError(error.message, Code.InvalidArgument) : error;
+    }
     const { value: taken, problems } = await this.#ask("did not accept the silence", (one) =>
       one[method](silence),
     );

@@ -1,4 +1,5 @@
 import { asNewerVersion } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { z } from "zod";
 import { type Board, type BoardContent, boardLimits, contentProblem, contentSchema } from "./board.ts";
 import type { BoardsCommand } from "./boards-command.ts";
@@ -101,11 +102,11 @@ export function decodeBoards(text: string): BoardsState {
   try {
     json = Object(JSON.parse(text));
   } catch (cause) {
-    throw new RangeError("the boards are not valid JSON", { cause });
+    throw new InvalidInputError("the boards are not valid JSON", { cause });
   }
   if (typeof json.version === "number" && json.version > formatVersion) {
     throw asNewerVersion(
-      new RangeError(
+      new InvalidInputError(
         `the boards have format ${json.version}, and this broker reads ${formatVersion}: upgrade this broker`,
       ),
     );
@@ -113,5 +114,5 @@ export function decodeBoards(text: string): BoardsState {
   const { data, error } = stateSchema.safeParse(json);
   if (data !== undefined) return { revision: data.revision, boards: data.boards };
   const { path, message } = error.issues[0]!;
-  throw new RangeError(`the boards are malformed at ${path.join(".")}: ${message}`);
+  throw new InvalidInputError(`the boards are malformed at ${path.join(".")}: ${message}`);
 }

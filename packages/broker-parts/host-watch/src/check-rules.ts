@@ -1,4 +1,5 @@
 import { parseHostAndPort } from "@mon/base/address";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import {
   type BrokerConfig,
   ConfigError,
@@ -48,7 +49,7 @@ export class CheckRules {
       try {
         spec = resolveCheck({ ...rule, ...target } as CheckInput, { scriptFolders });
       } catch (error) {
-        if (!(error instanceof RangeError)) throw error;
+        if (!(error instanceof InvalidInputError)) throw error;
         const [, expected = "a check", value = ""] = /^expected (.*), got (.*)$/s.exec(error.message) ?? [];
         throw invalid(expected, withoutUrlSecrets(value));
       }

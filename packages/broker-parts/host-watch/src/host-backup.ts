@@ -1,4 +1,5 @@
 import type { Clock } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { type Host, type HostRecord, recordOf } from "@mon/hostmgr/hosts";
 import { decodeHosts, encodeHosts } from "@mon/shared-state/internal";
 import type { HostWatch } from "./host-watch.ts";
@@ -74,7 +75,7 @@ export class HostBackup {
     for (const address of addresses.length === 0 ? [undefined] : addresses) {
       const seen = await this.#watch.see({ ...source, hostId, address, atMs: this.#clock.now() });
       if (seen === undefined)
-        throw new RangeError(`cannot restore ${key}: the limit of watched hosts is reached`);
+        throw new InvalidInputError(`cannot restore ${key}: the limit of watched hosts is reached`);
     }
   }
 }

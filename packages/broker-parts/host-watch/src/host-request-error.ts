@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { InvalidInputError } from "@mon/base/internal-errors";
 
 /** Why a request about hosts fails. */
 export type HostRequestErrorCode =
@@ -68,7 +69,7 @@ export async function withConnectErrors<Answer>(run: () => Promise<Answer>): Pro
     return await run();
   } catch (error) {
     if (error instanceof HostRequestError) throw new ConnectError(error.message, codes[error.code]);
-    if (error instanceof RangeError) throw new ConnectError(error.message, Code.InvalidArgument);
+    if (error instanceof InvalidInputError) throw new ConnectError(error.message, Code.InvalidArgument);
     throw error;
   }
 }

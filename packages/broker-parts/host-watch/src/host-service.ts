@@ -1,5 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type {
   FeedItem,
   GuardAlarm,
@@ -230,7 +231,7 @@ function queryOf(request: FindHostsRequest): HostQuery {
   const { states, sources, labels, text, isInMaintenance, order, isDescending, pageSize, pageToken } =
     request;
   const by = orders[order];
-  if (by === undefined) throw new RangeError(`order: expected 0 to 5, got ${order}`);
+  if (by === undefined) throw new InvalidInputError(`order: expected 0 to 5, got ${order}`);
   return {
     ...(states.length > 0 && { states: namesOf("states", states, hostStates) }),
     ...(sources.length > 0 && { sources: namesOf("sources", sources, hostSources) }),

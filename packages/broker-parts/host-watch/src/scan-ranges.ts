@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { type BrokerConfig, ConfigError, type Setting } from "@mon/config";
 import { AddressSpace, parseRange, rangeRefusalOf } from "@mon/hostmgr/hosts";
 
@@ -22,7 +23,7 @@ export function assertScanRanges(
   try {
     new AddressSpace({ ranges: scan.ranges, excludes: scan.excludes, allowLarge: true, seed: 0 });
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
+    if (!(error instanceof InvalidInputError)) throw error;
     const [, expected = "ranges", value = ""] = /^expected (.*), got (.*)$/s.exec(error.message) ?? [];
     throw new ConfigError([{ ...place, expected, value }]);
   }

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { formatRange, type IpRange, overlaps, parseRange } from "@mon/hostmgr/hosts";
 import type { HostScan } from "@mon/proto";
 import { HostRequestError } from "./host-request-error.ts";
@@ -15,7 +16,7 @@ const rangesMax = 256;
 /** @throws {RangeError} for invalid or too many ranges */
 export function targetOf({ ranges, port }: Pick<ScanRequest, "ranges" | "port">): ScanTarget {
   if (ranges.length < 1 || ranges.length > rangesMax)
-    throw new RangeError(`expected 1 to ${rangesMax} ranges, got ${ranges.length}`);
+    throw new InvalidInputError(`expected 1 to ${rangesMax} ranges, got ${ranges.length}`);
   return { ranges: ranges.map(parseRange), port: port || portDefault };
 }
 

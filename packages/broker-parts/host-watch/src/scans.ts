@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { Clock } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import {
   type HostSighting,
   type IpRange,
@@ -147,7 +148,8 @@ export class Scans {
     const { ranges, port } = targetOf(request);
     for (const range of ranges) {
       const refusal = rangeRefusalOf(range, this.#allowed);
-      if (refusal !== undefined) throw new RangeError(`${refusal}: hosts.ranges sets what may be scanned`);
+      if (refusal !== undefined)
+        throw new InvalidInputError(`${refusal}: hosts.ranges sets what may be scanned`);
     }
     const scanId = `${nodeId}/${randomUUID().slice(0, 8)}`;
     const startedAtMs = clock.now();

@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { ClusterRefusal, type RefusalCode } from "@mon/cluster";
 import { RaftError, type RaftErrorCode } from "@mon/raft/storage";
 
@@ -31,7 +32,7 @@ export async function answered<Answer>(ask: () => Promise<Answer>): Promise<Answ
         permanentCodes[error.code] ?? Code.Unavailable,
       );
     }
-    if (error instanceof RangeError) throw new ConnectError(error.message, Code.InvalidArgument);
+    if (error instanceof InvalidInputError) throw new ConnectError(error.message, Code.InvalidArgument);
     throw error;
   }
 }

@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { isInvalidDocument } from "@mon/base/internal-errors";
 import { answered } from "./answered.ts";
 import type { Collection, OpenPart } from "./part.ts";
 
@@ -38,6 +39,8 @@ export function backupOf<State, Command>(
         }
         return added;
       } catch (error) {
+        if (error instanceof RangeError && !isInvalidDocument(error)) throw error;
+        // The items are not validated before they are read, so a malformed one can cause other errors, such as a TypeError.
         const { rawMessage, code } = ConnectError.from(error, Code.InvalidArgument);
         const outcome = dryRun ? `the ${name} cannot be restored` : `not all ${name} were restored`;
         throw new ConnectError(`${outcome}: ${rawMessage}`, code);

@@ -23,7 +23,7 @@ export interface ReplicatedPart<Machine extends FSM<PartOutcome>, Command, Chang
    * @param changed - to be called after each change, with what has changed, or with undefined when all may have
    */
   create(changed: (change: Change | undefined) => void): Machine;
-  /** Returns the bytes of a command. @throws {RangeError} for a malformed one */
+  /** Returns the bytes of a command. @throws {InvalidInputError} for a malformed one */
   encode(command: Command): Uint8Array;
 }
 

@@ -1,5 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { BoardsCommand, BoardsState } from "@mon/boards";
 import type { ElectionLog } from "@mon/cluster/internal-ha";
 import { answered } from "./answered.ts";
@@ -35,7 +36,13 @@ const claimTimeoutMs = 2_000;
 export function agreedAlerts(log: SharedLog, now: () => number): AgreedAlerts {
   const part = log.open(alertsPart);
   const propose = (change: AlertsChange | AcknowledgementChange): Promise<void> =>
-    part.propose({ atMs: now(), change }, { signal: AbortSignal.timeout(proposeTimeoutMs) });
+    part
+      .propose({ atMs: now(), change }, { signal: AbortSignal.timeout(proposeTimeoutMs) })
+      .catch((error: unknown) => {
+        if (!(error instanceof RangeError) || error instanceof InvalidInputError) throw error;
+        // In this interface, every RangeError means a refusal, so a programming error must not leave as one.
+        throw ConnectError.from(error, Code.Internal);
+      });
   return {
     get machine() {
       return part.state;
@@ -69,7 +76,7 @@ export function agreedBoards(log: SharedLog): BoardStore {
       answered(() =>
         part.propose(command).catch((error: unknown) => {
           // Callers check a command before they propose it, so a refusal means that a concurrent change came first.
-          throw error instanceof RangeError ? new ConnectError(error.message, Code.Aborted) : error;
+          throw error instanceof InvalidInputError ? new ConnectError(error.message, Code.Aborted) : error;
         }),
       ),
   };

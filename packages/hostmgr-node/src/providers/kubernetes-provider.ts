@@ -7,6 +7,7 @@ import {
   Watch,
 } from "@kubernetes/client-node";
 import { sleep } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { systemClock } from "@mon/base/node";
 import {
   type BrokerProvider,
@@ -53,10 +54,10 @@ export class KubernetesProvider implements BrokerProvider {
   constructor(options: KubernetesProviderOptions) {
     const { statefulSet, kubeConfig } = options;
     if (!/^[a-z\d]([a-z\d.-]*[a-z\d])?$/.test(statefulSet))
-      throw new RangeError(`expected the name of a StatefulSet, got ${JSON.stringify(statefulSet)}`);
+      throw new InvalidInputError(`expected the name of a StatefulSet, got ${JSON.stringify(statefulSet)}`);
     const server = kubeConfig.getCurrentCluster()?.server;
     if (server === undefined || URL.parse(server)?.protocol !== "https:")
-      throw new RangeError(
+      throw new InvalidInputError(
         `expected the https URL of an API server in the kubeconfig, got ${JSON.stringify(server)}`,
       );
     this.#name = statefulSet;

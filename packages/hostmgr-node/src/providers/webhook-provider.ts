@@ -1,4 +1,5 @@
 import { createHmac } from "node:crypto";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { systemClock } from "@mon/base/node";
 import { textOf } from "@mon/config-file/text";
 import {
@@ -46,9 +47,9 @@ export class WebhookProvider implements BrokerProvider {
     const { url, secret, clock = systemClock } = options;
     const parsed = URL.parse(url);
     if (parsed === null || !/^https?:$/.test(parsed.protocol))
-      throw new RangeError(`expected an http or https URL, got ${JSON.stringify(url)}`);
+      throw new InvalidInputError(`expected an http or https URL, got ${JSON.stringify(url)}`);
     if (secret.length < 32)
-      throw new RangeError(`expected a secret of at least 32 characters, got ${secret.length}`);
+      throw new InvalidInputError(`expected a secret of at least 32 characters, got ${secret.length}`);
     this.#url = parsed;
     this.#secret = secret;
     this.#clock = clock;

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import type { Clock } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { oneLine } from "@mon/config-file";
 import { textOf } from "@mon/config-file/text";
 import { failureText, HttpClient, type HttpClientConfig, readBody } from "@mon/http-client";
@@ -38,7 +39,7 @@ export class JsonApi {
   constructor({ url, http }: ApiEndpoint, clock: Clock) {
     const socketPath = /^unix:\/\/(.+)/i.exec(url)?.[1];
     const base = URL.parse(socketPath === undefined ? url : "http://localhost");
-    if (base === null) throw new RangeError("the server's address is not a valid URL");
+    if (base === null) throw new InvalidInputError("the server's address is not a valid URL");
     this.#base = base;
     this.#origin = socketPath === undefined ? base.origin : `${url}:`;
     this.#client = new HttpClient(http, { socketPath, clock, keepsAlive: true });

@@ -1,4 +1,5 @@
 import { type Clock, monotonicNow, type Timer } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { crc32, fmix32 } from "@mon/hashring";
 import type { CheckOutcome } from "./check-outcome.ts";
 import type { CheckResult } from "./check-state.ts";
@@ -95,7 +96,7 @@ export class CheckScheduler {
     this.#options = { ...defaultCheckSchedulerOptions, ...options };
     for (const [name, value] of Object.entries(this.#options)) {
       if (!Number.isInteger(value) || value < 1)
-        throw new RangeError(`expected ${name} to be an integer of at least 1, got ${value}`);
+        throw new InvalidInputError(`expected ${name} to be an integer of at least 1, got ${value}`);
     }
   }
 
@@ -135,12 +136,12 @@ export class CheckScheduler {
     const before = this.#hosts.get(hostKey) ?? new Map<string, Entry>();
     const after = this.#checks - before.size + checks.length;
     if (after > this.#options.checksMax)
-      throw new RangeError(`the limit of ${this.#options.checksMax} checks is reached`);
+      throw new InvalidInputError(`the limit of ${this.#options.checksMax} checks is reached`);
     if (new Set(checks.map(({ checkId }) => checkId)).size !== checks.length)
-      throw new RangeError(`two checks of ${hostKey} have the same checkId`);
+      throw new InvalidInputError(`two checks of ${hostKey} have the same checkId`);
     for (const { checkId, intervalMs, timeoutMs } of checks) {
       if (!(timeoutMs > 0 && timeoutMs < intervalMs))
-        throw new RangeError(
+        throw new InvalidInputError(
           `expected timeoutMs of ${checkId} from 1 to ${intervalMs - 1}, got ${timeoutMs}`,
         );
     }

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { findsExpression } from "@mon/regex";
 import { RE2JS } from "re2js";
 
@@ -159,7 +160,7 @@ function compile(pattern: string): RE2JS {
     return RE2JS.compile(pattern);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new RangeError(
+    throw new InvalidInputError(
       `expected bodyMatch to be an expression of RE2, got ${JSON.stringify(pattern)}: ${reason}`,
       { cause: error },
     );
@@ -189,5 +190,5 @@ function expectInteger(name: string, value: number, min: number, max: number): v
 }
 
 function expect(isSo: boolean, expected: string, got: string | number): void {
-  if (!isSo) throw new RangeError(`expected ${expected}, got ${JSON.stringify(got)}`);
+  if (!isSo) throw new InvalidInputError(`expected ${expected}, got ${JSON.stringify(got)}`);
 }

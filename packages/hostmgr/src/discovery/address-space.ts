@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { formatAddress, type IpAddress } from "./ip-address.ts";
 import { type IpRange, isInRange, parseRange, refusalOf } from "./ip-range.ts";
 import { createPermutation } from "./permutation.ts";
@@ -42,11 +43,11 @@ export class AddressSpace {
       size += range.last - range.first + 1n;
       return { range, from };
     });
-    if (size === 0n) throw new RangeError("no ranges to scan");
+    if (size === 0n) throw new InvalidInputError("no ranges to scan");
     const limit = allowLarge ? addressesLimit : addressesMax;
     if (size > BigInt(limit)) {
       const way = allowLarge ? "split the ranges" : "allow large scans if this is intended";
-      throw new RangeError(`expected at most ${limit} addresses, got ${size}: ${way}`);
+      throw new InvalidInputError(`expected at most ${limit} addresses, got ${size}: ${way}`);
     }
     this.size = Number(size);
     this.#order = createPermutation(this.size, seed);

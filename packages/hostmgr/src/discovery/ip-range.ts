@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { formatAddress, type IpAddress, parseAddress } from "./ip-address.ts";
 
 /** Addresses that share a prefix. */
@@ -14,7 +15,9 @@ export function parseRange(text: string): IpRange {
   const width = parsed?.family === 4 ? 32 : 128;
   const bits = bitsText === undefined ? width : /^\d{1,3}$/.test(bitsText) ? Number(bitsText) : Number.NaN;
   if (parsed === undefined || rest.length > 0 || !(bits <= width)) {
-    throw new RangeError(`expected an address or a range such as 10.0.0.0/24, got ${JSON.stringify(text)}`);
+    throw new InvalidInputError(
+      `expected an address or a range such as 10.0.0.0/24, got ${JSON.stringify(text)}`,
+    );
   }
   const { family, value } = parsed;
   const size = 1n << BigInt(width - bits);

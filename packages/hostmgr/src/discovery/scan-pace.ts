@@ -1,3 +1,5 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
+
 /** Limits for the rate of a scan. */
 export interface ScanPaceOptions {
   /** The maximum number of probes, and so of connection attempts, each second. Default 500. */
@@ -178,7 +180,7 @@ function resolveOptions(options: Partial<ScanPaceOptions>): ScanPaceOptions {
   for (const [name, [min, max]] of Object.entries(ranges)) {
     const value = resolved[name as keyof ScanPaceOptions];
     if (!(value >= min && value <= max))
-      throw new RangeError(`expected ${name} from ${min} to ${max}, got ${value}`);
+      throw new InvalidInputError(`expected ${name} from ${min} to ${max}, got ${value}`);
   }
   return resolved;
 }

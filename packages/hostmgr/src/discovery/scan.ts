@@ -1,5 +1,6 @@
 import { type Clock, monotonicNow, type Timer } from "@mon/base";
 import { formatHostAndPort } from "@mon/base/address";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { AddressSpace, type AddressSpaceOptions } from "./address-space.ts";
 import {
   type AgentIdentity,
@@ -137,7 +138,7 @@ export class Scan {
   constructor(options: ScanOptions, deps: ScanDeps) {
     const { port, pace, identificationsMax = 64, identifyTimeoutMs = 2_000 } = options;
     if (!Number.isInteger(port) || port < 1 || port > 65_535)
-      throw new RangeError(`expected port from 1 to 65535, got ${port}`);
+      throw new InvalidInputError(`expected port from 1 to 65535, got ${port}`);
     this.#options = options;
     this.#deps = deps;
     this.#space = new AddressSpace(options);

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { Host, HostSource, HostState } from "./host.ts";
 
 /** The sort order; equal hosts are sorted by key. */
@@ -65,7 +66,7 @@ const values: Readonly<Record<HostOrder, (host: Host) => number | string>> = {
 export function pageOf(hosts: Iterable<Host>, query: HostQuery = {}): HostPage {
   const { order = "key", isDescending = false, limit = 50, after } = query;
   if (!(Number.isInteger(limit) && limit >= 1 && limit <= 1_000))
-    throw new RangeError(`expected limit from 1 to 1000, got ${limit}`);
+    throw new InvalidInputError(`expected limit from 1 to 1000, got ${limit}`);
   const start = after === undefined ? undefined : decodePlace(after, order);
   const placeOf = (host: Host): Place => [values[order](host), host.key];
   const sign = isDescending ? -1 : 1;
@@ -115,7 +116,8 @@ function decodePlace(text: string, order: HostOrder): Place {
     place[0] === order &&
     /^(string|number)$/.test(typeof place[1]) &&
     typeof place[2] === "string";
-  if (!isOfOrder) throw new RangeError(`invalid page token for the order ${order}: ${JSON.stringify(text)}`);
+  if (!isOfOrder)
+    throw new InvalidInputError(`invalid page token for the order ${order}: ${JSON.stringify(text)}`);
   return [place[1], place[2]];
 }
 

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { RegistryTransition } from "./host-registry.ts";
 
 export type FeedItem =
@@ -69,7 +70,7 @@ export class TransitionFeed {
     filter = () => true,
   }: WatchOptions = {}): AsyncIterableIterator<FeedItem> {
     if (this.#watchers.size >= this.#watchersMax)
-      throw new RangeError(`the limit of ${this.#watchersMax} watchers is reached: close one first`);
+      throw new InvalidInputError(`the limit of ${this.#watchersMax} watchers is reached: close one first`);
     const watcher: Watcher = {
       buffer: [],
       bufferMax,

@@ -1,3 +1,5 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
+
 /** A point in time, as in google.protobuf.Timestamp. */
 export interface Instant {
   /** Since the Unix epoch. */
@@ -17,17 +19,20 @@ export function instantFromRfc3339(text: string): Instant {
   const parts = form.exec(text)?.groups;
   const got = `got ${JSON.stringify(text.slice(0, 64))}`;
   if (parts === undefined)
-    throw new RangeError(`expected a time of RFC 3339, for example "2026-11-23T17:26:00.250+01:00", ${got}`);
+    throw new InvalidInputError(
+      `expected a time of RFC 3339, for example "2026-11-23T17:26:00.250+01:00", ${got}`,
+    );
   const { date = "", hour, minute, second, fraction = "", zone } = parts;
-  if (zone === undefined) throw new RangeError(`expected a time zone, "Z" or an offset as "+01:00", ${got}`);
+  if (zone === undefined)
+    throw new InvalidInputError(`expected a time zone, "Z" or an offset as "+01:00", ${got}`);
   const dayMs = Date.parse(`${date}T00:00:00Z`);
   // Date rolls an invalid day over into the next month, so the result is compared with the input.
   const isDate = !Number.isNaN(dayMs) && new Date(dayMs).toISOString().startsWith(date) && date >= "0001";
-  if (!isDate) throw new RangeError(`expected a date of the calendar, ${got}`);
+  if (!isDate) throw new InvalidInputError(`expected a date of the calendar, ${got}`);
   const offset = offsetMinutes(zone);
   // A leap second (60) is allowed. In Unix time it equals the first second of the next minute.
   if (Number(hour) > 23 || Number(minute) > 59 || Number(second) > 60 || offset === undefined)
-    throw new RangeError(`expected a time of day and an offset below 24:00, ${got}`);
+    throw new InvalidInputError(`expected a time of day and an offset below 24:00, ${got}`);
   const seconds = dayMs / 1_000 + Number(hour) * 3_600 + (Number(minute) - offset) * 60 + Number(second);
   return { seconds: BigInt(seconds), nanos: Number(fraction.slice(0, 9).padEnd(9, "0")) };
 }

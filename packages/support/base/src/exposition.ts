@@ -4,6 +4,8 @@
  * @packageDocumentation
  */
 
+import { InvalidInputError } from "./internal-errors.ts";
+
 type SampleKind = "gauge" | "counter";
 
 /** A sample as an exporter prints it. */
@@ -70,7 +72,7 @@ export class TextFormat {
 
   /** Returns the sample of a line, or undefined if it has none. @throws {RangeError} if the line is invalid */
   read(line: string): PrintedSample | undefined {
-    if (this.#state === "ended") throw new RangeError("the response continues after # EOF");
+    if (this.#state === "ended") throw new InvalidInputError("the response continues after # EOF");
     this.#state = "reading";
     if (/^\s*(#|$)/.test(line)) {
       this.#readComment(line.trimEnd());
@@ -84,7 +86,7 @@ export class TextFormat {
   /** Checks that the response is complete. @throws {RangeError} if it was cut off */
   end(): void {
     if (this.#isOpenMetrics && this.#state === "reading")
-      throw new RangeError("the response is OpenMetrics, but does not end with # EOF");
+      throw new InvalidInputError("the response is OpenMetrics, but does not end with # EOF");
   }
 
   #readComment(line: string): void {
@@ -97,7 +99,7 @@ export class TextFormat {
       const wanted = text.trim() === "untyped" ? "unknown" : text.trim();
       const type = openMetricsTypes.find((each) => each === wanted);
       if (type === undefined)
-        throw new RangeError(`expected a metric type such as gauge, got ${line.slice(0, 200)}`);
+        throw new InvalidInputError(`expected a metric type such as gauge, got ${line.slice(0, 200)}`);
       family.type = type;
       this.#family = family;
     } else if (keyword === "HELP") {
@@ -202,5 +204,5 @@ function parseFloat64(text: string): number | undefined {
 }
 
 function malformed(line: string): RangeError {
-  return new RangeError(`expected a sample such as up{job="a"} 1, got ${line.slice(0, 200)}`);
+  return new InvalidInputError(`expected a sample such as up{job="a"} 1, got ${line.slice(0, 200)}`);
 }

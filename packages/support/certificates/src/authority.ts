@@ -1,4 +1,5 @@
 import { createPrivateKey, hash, type KeyObject, randomBytes, sign, X509Certificate } from "node:crypto";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { der, sequence, serialNumber, tags, time, valuesIn } from "./der.ts";
 import { assertP256, createKeyPair, publicKeyOf } from "./key-pair.ts";
 import { commonName, hostAlternative, uriAlternative } from "./names.ts";
@@ -98,12 +99,13 @@ export class Authority {
       parsed = new X509Certificate(certificate);
       key = createPrivateKey(privateKey);
     } catch (cause) {
-      throw new RangeError("not a certificate and a private key in PEM", { cause });
+      throw new InvalidInputError("not a certificate and a private key in PEM", { cause });
     }
     assertP256(key);
-    if (!parsed.checkPrivateKey(key)) throw new RangeError("the key does not belong to the certificate");
+    if (!parsed.checkPrivateKey(key))
+      throw new InvalidInputError("the key does not belong to the certificate");
     if (!parsed.ca)
-      throw new RangeError("the certificate is not one of an authority: it may not sign others");
+      throw new InvalidInputError("the certificate is not one of an authority: it may not sign others");
     return new Authority(parsed.toString(), key);
   }
 

@@ -4,6 +4,8 @@
  * @see ITU-T X.690, §8 and §10
  */
 
+import { InvalidInputError } from "@mon/base/internal-errors";
+
 /** A value with its tag and length. */
 export function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
@@ -59,7 +61,9 @@ export function valuesIn(bytes: Buffer): DerValue[] {
 
 /** A time. @see RFC 5280, §4.1.2.5: two digits of the year until 2049, four from then on */
 export function time(ms: number): Buffer {
-  const text = new Date(ms).toISOString().replace(/\.\d+|[-:T]/g, "");
+  const date = new Date(ms);
+  if (Number.isNaN(date.getTime())) throw new InvalidInputError("the certificate's validity is out of range");
+  const text = date.toISOString().replace(/\.\d+|[-:T]/g, "");
   return ms < Date.UTC(2050)
     ? der(tags.utcTime, Buffer.from(text.slice(2)))
     : der(tags.generalizedTime, Buffer.from(text));

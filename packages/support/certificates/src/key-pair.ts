@@ -1,4 +1,5 @@
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from "node:crypto";
+import { InvalidInputError } from "@mon/base/internal-errors";
 
 /** A private key and its public key. */
 export interface KeyPair {
@@ -38,7 +39,7 @@ export function publicKeyOf(publicKey: Uint8Array): KeyObject {
   try {
     key = createPublicKey({ key: Buffer.from(publicKey), format: "der", type: "spki" });
   } catch (cause) {
-    throw new RangeError("the bytes are not a public key in DER", { cause });
+    throw new InvalidInputError("the bytes are not a public key in DER", { cause });
   }
   assertP256(key);
   return key;
@@ -48,5 +49,5 @@ export function publicKeyOf(publicKey: Uint8Array): KeyObject {
 export function assertP256(key: KeyObject): void {
   const curve = key.asymmetricKeyDetails?.namedCurve;
   if (key.asymmetricKeyType === "ec" && curve === "prime256v1") return;
-  throw new RangeError(`expected a key on P-256, got one of ${curve ?? key.asymmetricKeyType}`);
+  throw new InvalidInputError(`expected a key on P-256, got one of ${curve ?? key.asymmetricKeyType}`);
 }

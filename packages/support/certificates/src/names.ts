@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { der, sequence, tags } from "./der.ts";
 
 const idCommonName = Buffer.from("0603550403", "hex");
@@ -20,13 +21,13 @@ export function hostAlternative(host: string): Buffer {
   if (isIP(host) === 4) return der(0x87, Buffer.from(host.split(".").map(Number)));
   if (isIP(host) === 6) return der(0x87, ipv6Bytes(host));
   if (hostName.test(host)) return der(0x82, Buffer.from(host));
-  throw new RangeError(`expected a host name or an address, got ${JSON.stringify(host)}`);
+  throw new InvalidInputError(`expected a host name or an address, got ${JSON.stringify(host)}`);
 }
 
 /** A subject alternative name of a URI. @throws {RangeError} for invalid characters */
 export function uriAlternative(uri: string): Buffer {
   if (/^[a-z]+:\/\/[!-~]{1,400}$/.test(uri) && !/[",<>\\^`{|}]/.test(uri)) return der(0x86, Buffer.from(uri));
-  throw new RangeError(`expected a URI, got ${JSON.stringify(uri)}`);
+  throw new InvalidInputError(`expected a URI, got ${JSON.stringify(uri)}`);
 }
 
 function ipv6Bytes(address: string): Buffer {

@@ -1,4 +1,5 @@
 import { parseDuration } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { LineCounter, visit } from "yaml";
 import type { FileReference, Finding, FindingKind } from "./findings.ts";
 import { kubernetesObjectProblem } from "./kubernetes-object.ts";
@@ -40,7 +41,7 @@ export class ConfigSection {
     { directory = "." }: { readonly directory?: string | undefined } = {},
   ): ConfigSection {
     const problem = kubernetesObjectProblem(text);
-    if (problem !== undefined) throw new RangeError(problem);
+    if (problem !== undefined) throw new InvalidInputError(problem);
     const lineCounter = new LineCounter();
     const document = parseYaml(text, { lineCounter, merge: true });
     const [error] = document.errors;
@@ -48,7 +49,7 @@ export class ConfigSection {
       // The rest of the message after a colon is dropped, because it may quote a line of the file that has a password.
       const found = { line: lineCounter.linePos(error.pos[0]).line, value: error.message.split(": ")[0] };
       const { line, value } = oddityOf(text) ?? found;
-      throw new RangeError(`invalid YAML on line ${line}: ${value}`);
+      throw new InvalidInputError(`invalid YAML on line ${line}: ${value}`);
     }
     visit(document, {
       Scalar(_, node) {
@@ -61,7 +62,7 @@ export class ConfigSection {
     try {
       content = document.toJS({ mapAsMap: true, maxAliasCount: aliasCountMax });
     } catch (cause) {
-      throw new RangeError(`invalid YAML: ${(cause as Error).message}`, { cause });
+      throw new InvalidInputError(`invalid YAML: ${(cause as Error).message}`, { cause });
     }
     return new ConfigSection(content, "", { directory, findings: [], references: [] });
   }
@@ -195,7 +196,7 @@ export class ConfigSection {
 
   /** Creates the error for a field. */
   error(name: string, message: string): RangeError {
-    return new RangeError(`${this.#pathOf(name)}: ${message}`);
+    return new InvalidInputError(`${this.#pathOf(name)}: ${message}`);
   }
 
   #refer(name: string, written: string): string {
@@ -231,5 +232,5 @@ function stringOf(value: unknown, path: string): string {
 /** The error names only the type of the value, which may be a secret. */
 function mismatch(path: string, expected: string, value: unknown): RangeError {
   const found = value instanceof Map ? "a mapping" : Array.isArray(value) ? "a list" : "a single value";
-  return new RangeError(`${path}: expected ${expected}, got ${found}`);
+  return new InvalidInputError(`${path}: expected ${expected}, got ${found}`);
 }

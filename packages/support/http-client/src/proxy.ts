@@ -1,5 +1,6 @@
 import { BlockList, isIP } from "node:net";
 import { type HostAndPort, parseHostAndPort } from "@mon/base/address";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { ProxyConfig } from "@mon/config-file/http";
 
 /** A proxy would connect to its own machine for these hosts. */
@@ -18,7 +19,7 @@ export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | undefined {
   const proxy = URL.parse(value.includes("://") ? value : `http://${value}`);
   // The message omits the value, which may contain a password.
   if (proxy === null || !/^https?:$/.test(proxy.protocol))
-    throw new RangeError(
+    throw new InvalidInputError(
       `${name} is not an http or https URL: correct it, or add ${endpointOf(url).host} to NO_PROXY`,
     );
   return proxy;
@@ -30,7 +31,7 @@ export function configuredProxy(url: URL, config: ProxyConfig | undefined): URL 
   if (!config?.url || (config.noProxy && isExcepted(url, config.noProxy))) return undefined;
   const proxy = URL.parse(config.url);
   if (proxy?.host && /^(?:https?|socks5h?):$/.test(proxy.protocol)) return proxy;
-  throw new RangeError("proxy_url: expected a URL that starts with http://, https:// or socks5://");
+  throw new InvalidInputError("proxy_url: expected a URL that starts with http://, https:// or socks5://");
 }
 
 /** Returns the host and port to connect to for an HTTP, HTTPS or SOCKS URL. */

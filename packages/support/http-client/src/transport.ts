@@ -1,5 +1,6 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { connect, type Socket } from "node:net";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { HttpClientConfig } from "@mon/config-file/http";
 import { dial } from "./dial.ts";
 import { ConnectionPool, exchange, type Message, type Route } from "./exchange.ts";
@@ -34,7 +35,7 @@ export class Transport {
     const { signal } = message;
     signal.throwIfAborted();
     if (url.protocol !== "http:" && !isTls(url))
-      throw new RangeError(`expected an http or https URL, got the scheme ${url.protocol}`);
+      throw new InvalidInputError(`expected an http or https URL, got the scheme ${url.protocol}`);
     const proxy = this.#socketPath === undefined ? configuredProxy(url, this.#config.proxy) : undefined;
     const tls = isTls(url) || (proxy && isTls(proxy)) ? await tlsOptionsOf(this.#config.tls) : {};
     // Many proxies allow CONNECT only to port 443, so plain HTTP is forwarded without a tunnel.

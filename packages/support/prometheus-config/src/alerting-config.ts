@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { type ConfigSection, readHttpClientConfig } from "@mon/config-file/internal";
 import type { HttpClientConfig } from "@mon/http-client";
 import { type LabelSet, type RelabelRule, relabel } from "./relabel.ts";
@@ -61,7 +62,7 @@ export function alertmanagerUrl(labels: LabelSet, { targetRules }: AlertmanagerS
   if (!relabel(labels, targetRules)) return undefined;
   const path = posix.join("/", labels.get("__alerts_path__") ?? "");
   if (!path.endsWith(alertsPath))
-    throw new RangeError(`expected __alerts_path__ to end with ${alertsPath}, got ${path}`);
+    throw new InvalidInputError(`expected __alerts_path__ to end with ${alertsPath}, got ${path}`);
   return `${baseUrlOf(labels).origin}${path.slice(0, -alertsPath.length)}`;
 }
 

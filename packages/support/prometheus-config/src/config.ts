@@ -1,4 +1,5 @@
 import { formatDuration } from "@mon/base";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
 import type { ConfigSection, Finding, FindingKind } from "@mon/config-file/internal";
 import { type AlertingConfig, readAlerting } from "./alerting-config.ts";
 import { matchingFiles, missingFileWarnings, parseConfigFile } from "./files.ts";
@@ -101,7 +102,7 @@ function inFile<T>(file: string, read: (root: ConfigSection) => T): T {
   try {
     return read(parseConfigFile(file));
   } catch (cause) {
-    throw cause instanceof RangeError ? new RangeError(`${file}: ${cause.message}`, { cause }) : cause;
+    throw isInvalidDocument(cause) ? new InvalidInputError(`${file}: ${cause.message}`, { cause }) : cause;
   }
 }
 

@@ -1,5 +1,6 @@
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, normalize } from "node:path";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { ConfigSection, type FileReference, type Finding } from "@mon/config-file/internal";
 import { textOf } from "@mon/config-file/text";
 
@@ -9,7 +10,7 @@ export function parseConfigFile(file: string): ConfigSection {
   try {
     text = textOf(readFileSync(file));
   } catch (cause) {
-    throw new RangeError((cause as Error).message, { cause });
+    throw new InvalidInputError((cause as Error).message, { cause });
   }
   // As in Prometheus, a relative path stays relative, because rules can match it in `__meta_filepath`.
   return ConfigSection.parse(text, { directory: dirname(normalize(file)) });

@@ -1,5 +1,6 @@
 import { parseDuration } from "@mon/base";
 import { hostIdFromAddress, isLocalAddress, withLocalHost } from "@mon/base/address";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { type LabelSet, relabel } from "./relabel.ts";
 import { type JobSettings, type Target, targetOf } from "./target.ts";
 import { baseUrlOf, discoveredLabels, type TargetOrigins } from "./target-origins.ts";
@@ -36,10 +37,11 @@ export function jobTarget(labels: LabelSet, job: Job): Target | undefined {
   const intervalMs = durationOf(labels, "__scrape_interval__");
   const timeoutMs = durationOf(labels, "__scrape_timeout__");
   if (intervalMs < intervalMsMin || intervalMs > intervalMsMax)
-    throw new RangeError(
+    throw new InvalidInputError(
       `expected a scrape_interval from 100ms to 24d, got ${labels.get("__scrape_interval__")}`,
     );
-  if (timeoutMs > intervalMs) throw new RangeError("its scrape_timeout is greater than its scrape_interval");
+  if (timeoutMs > intervalMs)
+    throw new InvalidInputError("its scrape_timeout is greater than its scrape_interval");
   const url = urlOf(labels, job.params);
   if (!job.usesAgentNames && !labels.has("instance")) labels.set("instance", labels.get("__address__")!);
   const instance = labels.get("instance") ?? "";
@@ -76,7 +78,9 @@ function hostIdOf(labels: LabelSet, ownHostId: string): string {
 function durationOf(labels: LabelSet, name: string): number {
   const ms = parseDuration(labels.get(name) ?? "");
   if (ms) return ms;
-  throw new RangeError(`expected ${name} to be a duration such as 15s, got ${labels.get(name) ?? "nothing"}`);
+  throw new InvalidInputError(
+    `expected ${name} to be a duration such as 15s, got ${labels.get(name) ?? "nothing"}`,
+  );
 }
 
 function urlOf(labels: LabelSet, params: Job["params"]): URL {

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { ConfigSection } from "@mon/config-file/internal";
 import type { Labels, TargetGroup } from "@mon/hostmgr/targets";
 import { readTargetSources } from "@mon/hostmgr-node/internal-target-config";
@@ -72,17 +73,18 @@ export function describeOrigins({ staticGroups, sources }: TargetOrigins): strin
 /** Returns the scheme, host and port of a relabeled target. @throws {RangeError} if they are invalid */
 export function baseUrlOf(labels: LabelSet): URL {
   const scheme = labels.get("__scheme__") ?? "nothing";
-  if (!/^https?$/i.test(scheme)) throw new RangeError(`expected the scheme http or https, got ${scheme}`);
+  if (!/^https?$/i.test(scheme))
+    throw new InvalidInputError(`expected the scheme http or https, got ${scheme}`);
   const address = labels.get("__address__") ?? "";
   if (address.includes("@"))
-    throw new RangeError("expected host:port without credentials; put those in basic_auth");
+    throw new InvalidInputError("expected host:port without credentials; put those in basic_auth");
   if (address.includes("/"))
-    throw new RangeError(
+    throw new InvalidInputError(
       `expected host:port, got ${address}; put the other parts of a URL in scheme and metrics_path`,
     );
   // Go connects to its own machine for an address without a host, such as ":9100".
   const authority = /^:\d+$/.test(address) ? `localhost${address}` : address;
   const url = /[\s?#\\]/.test(address) ? null : URL.parse(`${scheme}://${authority}`);
-  if (url === null) throw new RangeError(`expected host:port, got ${address || "nothing"}`);
+  if (url === null) throw new InvalidInputError(`expected host:port, got ${address || "nothing"}`);
   return url;
 }

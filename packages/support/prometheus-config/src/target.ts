@@ -1,5 +1,6 @@
 import { unescape as decodePercent } from "node:querystring";
 import { hostIdFromAddress } from "@mon/base/address";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { type HttpClientConfig, redactedUrl } from "@mon/http-client";
 import { acceptHeader, type ScrapeProtocol } from "./protocols.ts";
 import { type RelabelRule, sortedLabels } from "./relabel.ts";
@@ -125,7 +126,7 @@ export function distinctTargets(targets: readonly Target[]): Target[] {
 export function assertDistinct(targets: readonly Target[]): void {
   for (const [first, second] of Map.groupBy(distinctTargets(targets), labelsKey).values()) {
     if (second === undefined) continue;
-    throw new RangeError(
+    throw new InvalidInputError(
       `two targets at ${redactedUrl(first!.url)} have the same labels and would write the same series: give each its own job or labels in --scrape-config`,
     );
   }

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { RE2JS } from "re2js";
 import { Automaton } from "./automaton.ts";
 import { expressionSize } from "./expression-size.ts";
@@ -55,7 +56,7 @@ export function compileListExpression(
     return compared(branches);
   const { rest, lists } = extractLists(expression);
   if (rest.length > restLengthMax) {
-    throw new RangeError(
+    throw new InvalidInputError(
       `it has ${rest.length} characters outside of well-formed lists such as (a|b|c), more than ${restLengthMax}: check its brackets, or shorten it`,
     );
   }
@@ -85,7 +86,7 @@ function compiled(expression: string, instructionsMax: number, lists?: Extracted
 function assertSize(expression: string, instructionsMax: number): void {
   const size = expressionSize(expression);
   if (size > instructionsMax) {
-    throw new RangeError(
+    throw new InvalidInputError(
       `it compiles to about ${size} instructions, more than the ${instructionsMax} left of ${expressionLimits.instructions} ` +
         "for all expressions: lower the counts in braces",
     );
@@ -127,7 +128,7 @@ class RunExpression implements Expression {
 }
 
 function tooSlow({ size }: Automaton, { length }: string): RangeError {
-  return new RangeError(
+  return new InvalidInputError(
     `with ${size} instructions after compilation it takes more than ${expressionLimits.steps} steps for a ` +
       `value of ${length} characters: make it simpler, or lower the counts in braces`,
   );

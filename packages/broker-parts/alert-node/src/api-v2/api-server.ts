@@ -39,7 +39,11 @@ interface ApiCall extends RouteCall {
 
 const resolveTimeoutMsDefault = 300_000;
 const problemsShownMax = 10;
-const statuses: Partial<Record<Code, number>> = { [Code.InvalidArgument]: 400, [Code.NotFound]: 404 };
+const statuses: Partial<Record<Code, number>> = {
+  [Code.InvalidArgument]: 400,
+  [Code.NotFound]: 404,
+  [Code.Internal]: 500,
+};
 
 /** Serves version 2 of Alertmanager's API: https://github.com/prometheus/alertmanager/blob/v0.28.0/api/v2/openapi.yaml */
 export class ApiServer {

@@ -14,6 +14,7 @@ import {
   undefinedTemplates,
 } from "@mon/alerts/internal/receivers";
 import type { Clock } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { AlertsConfig } from "@mon/config";
 import { textOf } from "@mon/config-file/text";
 import { secretText } from "@mon/http-client";
@@ -63,7 +64,8 @@ export async function loadReceivers(
       templates.add(basename(file), await deps.transport.readText(file));
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException;
-      if (code !== "ENOENT" && code !== "EISDIR") throw new RangeError(`templates: ${file}: ${message}`);
+      if (code !== "ENOENT" && code !== "EISDIR")
+        throw new InvalidInputError(`templates: ${file}: ${message}`);
     }
   }
   const receivers = new Map(

@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { boardLimits } from "../board.ts";
 import { type BoardLayout, type BoardVariable, layoutLimits, panelsOf } from "../layout.ts";
 import { parseLayout } from "../layout-schema.ts";
@@ -37,7 +38,7 @@ export function convertGrafanaDashboard(json: string, syntaxProblem: SyntaxCheck
   const found = rowsOf(dashboard);
   const panelsFound = found.flatMap(({ panels }) => panels).length;
   if (panelsFound > layoutLimits.panels)
-    throw new RangeError(
+    throw new InvalidInputError(
       `a board holds at most ${layoutLimits.panels} panels, and the dashboard has ${panelsFound}: split it`,
     );
 
@@ -76,13 +77,13 @@ export function convertGrafanaDashboard(json: string, syntaxProblem: SyntaxCheck
     rows: rows.filter(({ panels }) => panels.length > 0),
     variables: [...variables.values()],
   });
-  if (typeof layout === "string") throw new RangeError(layout);
+  if (typeof layout === "string") throw new InvalidInputError(layout);
   return { name, layout, omissions: omissions.list(), panelsFound, panelsConverted: panelsOf(layout).length };
 }
 
 function exportedBoard(root: Fields): ConvertedDashboard {
   const layout = parseLayout(root.value("layout"));
-  if (typeof layout === "string") throw new RangeError(layout);
+  if (typeof layout === "string") throw new InvalidInputError(layout);
   const { length } = panelsOf(layout);
   return { name: root.string("name"), layout, omissions: [], panelsFound: length, panelsConverted: length };
 }
@@ -94,7 +95,7 @@ function parseJson(json: string): Fields {
   } catch (cause) {
     // The message may quote half of a surrogate pair, which gRPC cannot encode.
     const reason = String(Object(cause).message).toWellFormed();
-    throw new RangeError(`the dashboard is not valid JSON: ${reason}`, { cause });
+    throw new InvalidInputError(`the dashboard is not valid JSON: ${reason}`, { cause });
   }
 }
 
@@ -104,7 +105,7 @@ function dashboardOf(root: Fields): Fields {
     (each) => Array.isArray(each.peek("panels")) || Array.isArray(each.peek("rows")),
   );
   if (dashboard === undefined)
-    throw new RangeError(
+    throw new InvalidInputError(
       'the JSON has neither "panels" nor "rows": export the dashboard from Grafana with the Classic model',
     );
   return dashboard;

@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { type Authority, provesPossession } from "@mon/certificates";
 import {
   type ClusterState,
@@ -216,7 +217,7 @@ function issued(authority: Authority, { publicKey, nodeId, hosts, nowMs, removal
     const uri = uriOf({ role: "peer", name: nodeId });
     return authority.issue({ publicKey, name: nodeId, uri, hosts, validityMs, notBeforeMs, nowMs });
   } catch (error) {
-    if (error instanceof RangeError) throw new ConnectError(error.message, Code.InvalidArgument);
+    if (error instanceof InvalidInputError) throw new ConnectError(error.message, Code.InvalidArgument);
     throw error;
   }
 }

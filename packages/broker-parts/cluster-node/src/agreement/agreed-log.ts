@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import {
   agreedCommandVersion,
   assertAgreedVersion,
@@ -190,7 +191,7 @@ export class AgreedLog {
         );
         if (outcome.ok) return;
         throw outcome.code === undefined || part.number > 0
-          ? new RangeError(outcome.reason)
+          ? new InvalidInputError(outcome.reason)
           : new ClusterRefusal(outcome.code, outcome.reason);
       },
       subscribe: (listener) => {

@@ -1,4 +1,5 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { assertNotRemoved, ClusterRefusal, type ClusterState } from "@mon/cluster";
 import type { PeerService } from "@mon/proto";
 import { RaftError } from "@mon/raft";
@@ -120,6 +121,6 @@ function connectErrorOf(error: unknown): ConnectError {
     return new ConnectError(error.message, Code.FailedPrecondition, { [refusalTrailer]: error.code });
   if (error instanceof RaftError) return new ConnectError(error.message, Code.Unavailable);
   // The request has a value that is invalid in a command.
-  if (error instanceof RangeError) return new ConnectError(error.message, Code.InvalidArgument);
+  if (error instanceof InvalidInputError) return new ConnectError(error.message, Code.InvalidArgument);
   throw error;
 }

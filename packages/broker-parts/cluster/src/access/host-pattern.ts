@@ -1,3 +1,5 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
+
 /** Characters of a pattern: those of host ids, and the star. */
 const patternForm = /^[A-Za-z0-9._*-]{1,128}$/;
 
@@ -8,7 +10,7 @@ const starsMax = 4;
 export function assertHostPattern(pattern: string): void {
   const stars = pattern.split("*").length - 1;
   if (patternForm.test(pattern) && stars <= starsMax) return;
-  throw new RangeError(
+  throw new InvalidInputError(
     `expected a pattern of letters, digits, dots, dashes, underscores and at most ${starsMax} stars, got ${JSON.stringify(pattern)}`,
   );
 }

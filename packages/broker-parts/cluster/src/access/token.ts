@@ -1,4 +1,5 @@
 import { hash, timingSafeEqual } from "node:crypto";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { assertHostPattern } from "./host-pattern.ts";
 import type { GrantedRole, Role } from "./role.ts";
 
@@ -55,7 +56,7 @@ export function createToken(kind: TokenKind, random: Uint8Array): CreatedToken {
 export function assertGrant({ role, hostPattern }: TokenGrant): void {
   assertHostPattern(hostPattern);
   if (role === "agent" || hostPattern === "*") return;
-  throw new RangeError(
+  throw new InvalidInputError(
     `only the tokens of agents can have a pattern of hosts, and this one has ${hostPattern}`,
   );
 }

@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
 import { asNewerVersion } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { z } from "zod";
 import { type Claim, electionLimits, evictGroup, type Term, withClaim } from "./terms.ts";
@@ -33,9 +34,12 @@ export function decodeClaims(encoded: Uint8Array | string): Claim[] {
     json = JSON.parse(Buffer.from(encoded).toString());
     return claimsSchema.parse(json).claims;
   } catch (cause) {
-    const error = new RangeError("the elections of HA pairs are malformed, or a newer release wrote them", {
-      cause,
-    });
+    const error = new InvalidInputError(
+      "the elections of HA pairs are malformed, or a newer release wrote them",
+      {
+        cause,
+      },
+    );
     throw Object(json).version > 1 ? asNewerVersion(error) : error;
   }
 }

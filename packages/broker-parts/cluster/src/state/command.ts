@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import type { RingParameters } from "@mon/hashring";
 import * as z from "zod";
 import type {
@@ -259,7 +260,7 @@ const envelopeSchema = z.object({ version: z.number().int().min(1), command: z.u
 export function encodeCommand(command: ClusterCommand): Uint8Array {
   const version = versionOf(command);
   const checked = versions.get(version)!.safeParse(command);
-  if (!checked.success) throw new RangeError(`the command is malformed: ${issueOf(checked.error)}`);
+  if (!checked.success) throw new InvalidInputError(`the command is malformed: ${issueOf(checked.error)}`);
   return Buffer.from(JSON.stringify({ version, command: checked.data }));
 }
 

@@ -1,4 +1,5 @@
 import { asNewerVersion } from "@mon/base";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import * as z from "zod";
 import { type VersionDraft, versionLimits } from "./version.ts";
 
@@ -57,7 +58,7 @@ const commandSchema: z.ZodType<VersionsCommand> = z.discriminatedUnion("type", [
 export function encodeVersionsCommand(command: VersionsCommand): Uint8Array {
   const bytes = Buffer.from(JSON.stringify({ format, command }));
   const decoded = decodeVersionsCommand(bytes);
-  if (typeof decoded === "string") throw new RangeError(decoded);
+  if (typeof decoded === "string") throw new InvalidInputError(decoded);
   return bytes;
 }
 

@@ -151,9 +151,10 @@ export function parseEpochTime(text: string): number {
 /** Reverses the `values` escaping scheme, in which Prometheus and mon write names that the classic syntax does not allow. */
 function unescapeName(name: string): string {
   if (!name.startsWith("U__")) return name;
-  return name
-    .slice(3)
-    .replace(/_([\da-f]{1,6})?_/gi, (_, code) =>
-      code === undefined ? "_" : String.fromCodePoint(Number.parseInt(code, 16)),
-    );
+  return name.slice(3).replace(/_([\da-f]{1,6})?_/gi, (_, code) => {
+    if (code === undefined) return "_";
+    const codePoint = Number.parseInt(code, 16);
+    if (codePoint > 0x10ffff) throw new MalformedInput(`a name has the invalid code point ${code}`);
+    return String.fromCodePoint(codePoint);
+  });
 }

@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { isInvalidDocument } from "@mon/base/internal-errors";
 import { LineSplitter } from "./line-splitter.ts";
 import { MalformedInput } from "./series-samples.ts";
 
@@ -38,12 +39,12 @@ export async function* textLines(
   yield Array.from(splitter.end(), decode);
 }
 
-/** Runs `parse`, and rethrows a `MalformedInput` or `RangeError` as a {@link MalformedInput} with the line number. */
+/** Runs `parse`, and rethrows an error that the line has caused as a {@link MalformedInput} with the line number. */
 export function atLine<Result>(number: number, parse: () => Result): Result {
   try {
     return parse();
   } catch (error) {
-    if (error instanceof MalformedInput || error instanceof RangeError)
+    if (error instanceof MalformedInput || isInvalidDocument(error))
       throw new MalformedInput(`line ${number}: ${error.message}`);
     throw error;
   }

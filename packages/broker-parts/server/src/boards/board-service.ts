@@ -1,4 +1,5 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
+import { isInvalidDocument } from "@mon/base/internal-errors";
 import { type Board, type BoardChart, type BoardContent, type BoardsChange, layoutLimits } from "@mon/boards";
 import {
   chartsOf,
@@ -98,7 +99,7 @@ export function createBoardService(
         const converted = convertGrafanaDashboard(json, syntaxProblem);
         return allowsExtensions() ? converted : withoutExtensions(converted);
       } catch (error) {
-        throw error instanceof RangeError ? ConnectError.from(error, Code.InvalidArgument) : error;
+        throw isInvalidDocument(error) ? ConnectError.from(error, Code.InvalidArgument) : error;
       }
     },
   };

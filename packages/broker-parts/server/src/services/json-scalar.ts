@@ -1,4 +1,5 @@
 import type { DescEnum } from "@bufbuild/protobuf";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { type Instant, instantFromRfc3339, type JsonReader, shownText } from "@mon/proto/check";
 
 /** A parser for one type of scalar JSON value. */
@@ -8,7 +9,7 @@ export interface Scalar<T> {
   /**
    * @param isQuoted - whether it was written in quotes
    * @returns undefined for a value of another type
-   * @throws {RangeError} with a more precise message
+   * @throws {InvalidInputError} with a more precise message
    */
   parse(written: string, isQuoted: boolean): T | undefined;
 }
@@ -36,7 +37,7 @@ export function readScalar<T>(
     if (value === undefined) complain(`expected ${expected}, got ${isQuoted ? shownText(written) : written}`);
     return value;
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
+    if (!(error instanceof InvalidInputError)) throw error;
     complain(error.message);
     return undefined;
   }

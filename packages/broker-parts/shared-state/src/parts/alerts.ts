@@ -7,6 +7,7 @@ import {
   encodeAlertsCommand,
   type Silence,
 } from "@mon/alerts/agreed";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { alertRoutingSince } from "@mon/cluster";
 import type { Collection, SharedPart } from "../part.ts";
 
@@ -87,7 +88,7 @@ export const alertsPart: SharedPart<AlertsFsm, AlertsFsm, Command, undefined> = 
   apply(state, command) {
     const next = state.clone();
     const [outcome] = next.apply([{ data: encodeAlertsCommand(command) }]);
-    if (outcome?.ok === false) throw new RangeError(outcome.reason);
+    if (outcome?.ok === false) throw new InvalidInputError(outcome.reason);
     return next;
   },
   file: { name: "alerts.json", encode: ({ text }) => [text], decode: AlertsFsm.fromText },
@@ -109,6 +110,6 @@ export function encodeItems(items: readonly object[]): string | undefined {
 export function decodeItems<Item>(saved: string): Item[] {
   const { format: found, items } = Object(JSON.parse(saved));
   if (found !== format || !Array.isArray(items))
-    throw new RangeError(`expected a list of format ${format}, got format ${found}`);
+    throw new InvalidInputError(`expected a list of format ${format}, got format ${found}`);
   return items.map(Object);
 }

@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import {
   encodeVersionsCommand,
   newestOf,
@@ -58,7 +59,7 @@ export const configPart: SharedPart<VersionsFsm, ConfigState, ConfigCommand, und
   stateOf: ({ state }) => state,
   apply(state, command) {
     const next = nextState(state, command);
-    if (typeof next === "string") throw new RangeError(next);
+    if (typeof next === "string") throw new InvalidInputError(next);
     return { ...next, own: command.own ?? state.own };
   },
   file: {
@@ -79,6 +80,6 @@ export const configPart: SharedPart<VersionsFsm, ConfigState, ConfigCommand, und
 /** Reads the document `settings`. */
 export function decodeSettings(saved: string): Settings {
   const { format: found, settings } = Object(JSON.parse(saved));
-  if (found !== format) throw new RangeError(`expected settings of format ${format}, got ${found}`);
+  if (found !== format) throw new InvalidInputError(`expected settings of format ${format}, got ${found}`);
   return Object.fromEntries(Object.entries(Object(settings)).map(([key, value]) => [key, String(value)]));
 }

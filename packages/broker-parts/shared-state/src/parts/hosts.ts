@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import {
   decodeHostsCommand,
   encodeHostsCommand,
@@ -82,7 +83,7 @@ function decode(text: string, skipped: (reason: string) => void): HostRecords {
 function decodeLine(line: string): HostsCommand {
   const decoded = decodeHostsCommand(Buffer.from(line));
   if (decoded.is === "command") return decoded.command;
-  throw new RangeError(
+  throw new InvalidInputError(
     decoded.is === "newer" ? "a newer version saved these hosts: upgrade this broker" : decoded.reason,
   );
 }

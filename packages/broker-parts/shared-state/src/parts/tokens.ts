@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import {
   addToken,
   ClusterFsm,
@@ -88,7 +89,7 @@ function encode(state: TokenState): string {
 function decode(text: string): TokenState {
   const { data, error } = documentSchema.safeParse(JSON.parse(text));
   if (error !== undefined)
-    throw new RangeError(`${error.issues[0]!.path.join(".")}: ${error.issues[0]!.message}`);
+    throw new InvalidInputError(`${error.issues[0]!.path.join(".")}: ${error.issues[0]!.message}`);
   const entries = data.tokens.map(({ id, ...token }) => [id, token] as const);
   return { isGuarded: true, tokens: new Map(entries), joinTokens: new Map() };
 }

@@ -1,4 +1,5 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
 import type { AdminService, RestoreStateRequest } from "@mon/proto";
 import { ConcurrencyLimiter, connectionKey } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
@@ -23,7 +24,7 @@ export function createStateService(
           const names = documents()
             .map((each) => each.name)
             .join(", ");
-          throw new RangeError(`expected name to be one of ${names}, got "${name.slice(0, 64)}"`);
+          throw new InvalidInputError(`expected name to be one of ${names}, got "${name.slice(0, 64)}"`);
         }
         const warnings: string[] = [];
         const { caller } = values.get(connectionKey);
@@ -38,7 +39,7 @@ export function createStateService(
         if (!dryRun) logger.info({ document: name, added, warnings }, "restored state from a backup");
         return { added, warnings };
       } catch (error) {
-        const isInvalid = error instanceof SyntaxError || error instanceof RangeError;
+        const isInvalid = error instanceof SyntaxError || isInvalidDocument(error);
         throw isInvalid ? ConnectError.from(error, Code.InvalidArgument) : error;
       } finally {
         leave();
@@ -55,7 +56,7 @@ async function readRequests(requests: AsyncIterable<RestoreStateRequest>) {
     first ??= request;
     bytes += request.chunk.length;
     if (bytes > documentBytesMax)
-      throw new RangeError(`the document has more than ${documentBytesMax} bytes`);
+      throw new InvalidInputError(`the document has more than ${documentBytesMax} bytes`);
     if (request.chunk.length > 0) chunks.push(request.chunk);
   }
   return { name: first?.name ?? "", dryRun: first?.dryRun ?? false, saved: Buffer.concat(chunks).toString() };

@@ -1,0 +1,45 @@
+import { create } from "@bufbuild/protobuf";
+import { Code } from "@connectrpc/connect";
+import { EditRuleRequestSchema } from "@mon/proto";
+import { agreedAlerts, LocalPart } from "@mon/shared-state/internal";
+import { expect, it } from "vitest";
+import { type AlertAgreement, agreementInFile, backupsOf } from "../src/agreement.ts";
+import { editRule } from "../src/edit-rule.ts";
+
+const now = (): number => 0;
+
+function addRule(agreement: AlertAgreement, query: string, forMs = 0n): Promise<void> {
+  const rule = { name: "Down", query, forMs };
+  return editRule(agreement, create(EditRuleRequestSchema, { file: "web", group: "web", rule }));
+}
+
+it("an invalid rule is the caller's mistake", async () => {
+  const agreement = agreementInFile(undefined, now);
+  const invalid = { code: Code.InvalidArgument };
+  await expect(addRule(agreement, "up ==")).rejects.toMatchObject(invalid);
+  await expect(addRule(agreement, "up", -1n)).rejects.toMatchObject(invalid);
+  await expect(addRule(agreement, `${"(".repeat(20_000)}up${")".repeat(20_000)}`)).rejects.toMatchObject(
+    invalid,
+  );
+});
+
+it("a programming error in the log is an internal error", async () => {
+  const propose = async (): Promise<void> => void new Array(-1);
+  const agreement = agreedAlerts(
+    { open: (part) => Object.assign(new LocalPart(part, undefined), { propose }) },
+    now,
+  );
+  await expect(addRule(agreement, "up")).rejects.toMatchObject({ code: Code.Internal });
+});
+
+it("another implementation of the agreement still refuses a change with a plain RangeError", async () => {
+  const agreement: AlertAgreement = {
+    ...agreementInFile(undefined, now),
+    propose: () => Promise.reject(new RangeError("too many rules")),
+  };
+  const refused = { code: Code.InvalidArgument, rawMessage: expect.stringContaining("too many rules") };
+  await expect(addRule(agreement, "up")).rejects.toMatchObject(refused);
+  const rules = backupsOf(agreement, now).find(({ name }) => name === "rules")!;
+  const saved = '{"format":1,"items":[{"name":"web","text":""}]}';
+  await expect(rules.restore(saved, { dryRun: false })).rejects.toMatchObject(refused);
+});
