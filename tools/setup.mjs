@@ -96,7 +96,7 @@ const unpackedPrograms = {
     apt: ["prometheus-node-exporter"],
     conda: [],
   },
-  vmagent: { files: ["bin/vmagent", "bin/vmalert"], apt: ["victoria-metrics"], conda: [] },
+  vmagent: { files: ["bin/vmagent"], apt: ["victoria-metrics"], conda: [] },
   alertmanager: {
     files: ["bin/prometheus-alertmanager", "share/prometheus/alertmanager/default.tmpl"],
     apt: ["prometheus-alertmanager"],

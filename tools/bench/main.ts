@@ -2,7 +2,6 @@
 import process from "node:process";
 
 const benchmarks: Readonly<Record<string, { readonly script: string; readonly about: string }>> = {
-  alerts: { script: "./alerts/main.ts", about: "the same rules in mon and in vmalert" },
   backup: { script: "./backup/main.ts", about: "backups and a restore, against loading the same samples" },
   cluster: { script: "./cluster/main.ts", about: "the latency of reports while a broker joins" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },
@@ -40,7 +39,7 @@ if (Object.hasOwn(benchmarks, name)) {
   process.argv.splice(2, 1);
   await import(benchmarks[name]!.script);
 } else {
-  // Without a name it measures reports. That script also runs `busy`, `queries` and `remote-write`, which share its servers.
+  // Without a name it measures reports. That script also runs `busy` and `queries`, which share its servers.
   await import("./reports.ts");
   if (name === "--help") {
     const lines = Object.entries(benchmarks).map(([each, { about }]) => `  ${each.padEnd(10)} ${about}`);

@@ -27,7 +27,6 @@ export const help = `Measures reports from end to end on this machine: the broke
 usage: npm run bench -- [options]
        npm run bench -- queries [options]   the same queries in mon and VictoriaMetrics; see queries --help
        npm run bench -- busy [options]           writes and dashboards at the same time; see busy --help
-       npm run bench -- remote-write [options]   the same writes to mon and VictoriaMetrics; see remote-write --help
 
   --corpus <name>   what a report holds: compact (545 bytes, default) or agent (as the reference agent reports)
   --only <regexp>   cases to run, by name:

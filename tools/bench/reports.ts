@@ -19,7 +19,6 @@ import { type MemoryVisit, measureMemory } from "./memory.ts";
 import { type BenchOptions, help, readOptions, UsageError } from "./options.ts";
 import { profileBroker } from "./profile.ts";
 import { runQueries } from "./queries/main.ts";
-import { runRemoteWrite } from "./remote-write/main.ts";
 import type { BenchResults, CaseResult } from "./results.ts";
 import { targets } from "./server.ts";
 import { renderResults } from "./table.ts";
@@ -39,7 +38,6 @@ try {
   const [command, ...rest] = process.argv.slice(2);
   if (command === "queries") await runQueries(rest);
   else if (command === "busy") await runBusy(rest);
-  else if (command === "remote-write") await runRemoteWrite(rest);
   else {
     const options = readOptions(process.argv.slice(2));
     if (options === undefined) console.log(help);

@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
-import { createRequests, intervalMs } from "../../../tools/bench/remote-write/requests.ts";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { intervalMs, scrapeWrites } from "../../../tools/harness/scrape-writes.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { ask } from "./support/prometheus.ts";
 
@@ -13,8 +13,7 @@ it.runIf(process.env.MON_TEST === "full")(
   async () => {
     // Requests of 1.3 MB after decompression.
     const scrapes = 60;
-    const requests = createRequests("vmagent", 10, scrapes, Date.now() - scrapes * intervalMs);
-    const bodies = requests.flat().map(({ body }) => body);
+    const bodies = scrapeWrites(10, scrapes, Date.now() - scrapes * intervalMs);
     await using broker = await BrokerProcess.start({
       preload: [heldStore],
       args: ["--set", "intake.bytesInFlightMax=8MiB"],

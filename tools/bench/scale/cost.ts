@@ -9,8 +9,6 @@ export interface Cost {
   readonly all: number;
   /** CPU seconds of the busiest main thread, which more cores would not relieve. */
   readonly main: number;
-  /** CPU seconds of each Redis primary. */
-  readonly redis: readonly number[];
   /** All loopback traffic, without the bodies that the benchmark has sent and received. */
   readonly innerKB: number;
   readonly wallS: number;
@@ -20,7 +18,6 @@ export interface Cost {
 
 export interface Measured {
   readonly brokerPids: readonly number[];
-  readonly redisPids: readonly number[];
   /** The bytes of all request and response bodies so far. */
   readonly bodyBytes: number;
 }
@@ -50,7 +47,6 @@ export async function measure<Result extends object>(
     busiest: Math.max(...used("cpu")),
     all: used("cpu").reduce((sum, seconds) => sum + seconds),
     main: Math.max(...used("main")),
-    redis: used("redis"),
     innerKB: used("bytes")[0]! / 1_024,
     wallS: used("ms")[0]! / 1_000,
     peakMB,
@@ -58,20 +54,15 @@ export async function measure<Result extends object>(
   };
 }
 
-export function privateMB(pid: number): number {
+function privateMB(pid: number): number {
   return memoryBytes(pid, "RssAnon") / 2 ** 20;
 }
 
-function countersOf({
-  brokerPids,
-  redisPids,
-  bodyBytes,
-}: Measured): Record<"cpu" | "main" | "redis" | "bytes" | "ms", number[]> {
+function countersOf({ brokerPids, bodyBytes }: Measured): Record<"cpu" | "main" | "bytes" | "ms", number[]> {
   const read = (file: string): string => fs.readFileSync(`/proc/${file}`, "latin1");
   return {
     cpu: brokerPids.map(cpuSeconds),
     main: brokerPids.map((pid) => parseCpuSeconds(read(`${pid}/task/${pid}/stat`))),
-    redis: redisPids.map(cpuSeconds),
     bytes: [Number(/\blo:\s*(\d+)/.exec(read("net/dev"))![1]) - bodyBytes],
     ms: [performance.now()],
   };

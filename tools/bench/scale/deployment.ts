@@ -25,7 +25,6 @@ export interface DeploymentOptions {
 
 /** The brokers and Redis servers of one run. Writes go to the brokers in turn, and other requests to the last one. */
 export class Deployment implements Measured, AsyncDisposable {
-  readonly redisPids: number[] = [];
   /** The reason for each failed request or check. */
   readonly failures: string[] = [];
   bodyBytes = 0;
@@ -49,7 +48,6 @@ export class Deployment implements Measured, AsyncDisposable {
       // Replicas would add work that the single Redis does not have.
       const options = { clusterReplicas: 0, downAfterMs: 15_000 } as const;
       const redis = stack.use(await startDeployment(store === "redis" ? "standalone" : "cluster", options));
-      this.redisPids.push(...redis.servers.map(({ pid }) => pid));
       all.push(...redisSettings(redis), "store.redis.hostRetentionMs=400d");
     }
     all.push(...settings);

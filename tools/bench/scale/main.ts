@@ -3,9 +3,8 @@ import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
-import { isDeepStrictEqual } from "node:util";
 import { onStopSignal } from "../../harness/children.mjs";
-import { ensureSystemPackages, root } from "../../setup.mjs";
+import { root } from "../../setup.mjs";
 import { stopChildren } from "../child.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { Deployment } from "./deployment.ts";
@@ -19,7 +18,6 @@ if (options.help) console.log(help);
 else await main(options);
 
 async function main({ runs, hold, json, write }: Options): Promise<void> {
-  if (runs.some(({ store }) => store !== "level")) await ensureSystemPackages(["redis"]);
   const stopped = new AbortController();
   onStopSignal(() => {
     stopped.abort();
@@ -31,9 +29,9 @@ async function main({ runs, hold, json, write }: Options): Promise<void> {
   const results: RunResult[] = [];
   for (const run of runs) {
     const progress = (text: string): void =>
-      console.error(`${new Date().toISOString().slice(11, 19)} ${run.brokers} on ${run.store}: ${text}`);
+      console.error(`${new Date().toISOString().slice(11, 19)} ${run.brokers} brokers: ${text}`);
     await using deployment = new Deployment(stopped.signal);
-    const reference = results.find(({ sizes, failures }) => !failures && isDeepStrictEqual(sizes, run.sizes));
+    const reference = results.find(({ failures }) => !failures);
     const result = await runScale(deployment, run, reference, progress);
     results.push(result);
     for (const error of result.errors) progress(error);

@@ -3,7 +3,6 @@ import path from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { integerOption, UsageError } from "../options.ts";
-import { storeKinds } from "./deployment.ts";
 import type { Run } from "./run.ts";
 
 export const help = `Gives each number of brokers the same history, live writes and seven queries. With three or more, it then kills one, and repeats
@@ -13,10 +12,9 @@ query's result is partial or differs between runs.
 usage: npm run bench -- scale [options]
 
   --brokers <list>   numbers of brokers, with commas; 1 is standalone (default 1,3,5,7)
-  --store <list>     with commas: level, redis, or redis-cluster for three primaries (default level)
   --hosts <n>        hosts (default 120)
-  --hours <n>        the history of each host's 13 queried series (default 48, or 24 with Redis)
-  --interval-s <n>   the interval of that history (default 30, or 60 with Redis)
+  --hours <n>        the history of each host's 13 queried series (default 48)
+  --interval-s <n>   the interval of that history (default 30)
   --wide-hours <n>   the history of the other 555 series, at 10 minutes (default 12)
   --live-s <n>       the duration of live writes, after a warm-up of half that time (default 30)
   --scrape-s <n>     their interval (default 2)
@@ -38,7 +36,6 @@ Needs Linux. The temporary directory (TMPDIR) holds the data.`;
 
 const options = {
   brokers: { type: "string", default: "1,3,5,7" },
-  store: { type: "string", default: "level" },
   hosts: { type: "string" },
   hours: { type: "string" },
   "interval-s": { type: "string" },
@@ -68,23 +65,20 @@ export function readOptions(args: readonly string[]): Options {
   if (script !== undefined && !fs.existsSync(script))
     throw new UsageError(`--program: ${script} does not exist`);
   const counts = values.brokers.split(",").map((count) => integerOption("brokers", count, 1));
-  const runs = values.store.split(",").flatMap((name): Run[] => {
-    const store = storeKinds.find((kind) => kind === name);
-    if (store === undefined)
-      throw new UsageError(`--store: expected any of ${storeKinds.join(", ")}, got ${name}`);
-    const sizes = {
-      // One live write must not have a series twice.
-      hosts: size("hosts", 120, 4),
-      hours: size("hours", store === "level" ? 48 : 24, 2),
-      intervalS: size("interval-s", store === "level" ? 30 : 60),
-      wideHours: size("wide-hours", 12, 0),
-      liveS: size("live-s", 30),
-      scrapeS: size("scrape-s", 2),
-      idleS: size("idle-s", 15),
-      rounds: size("rounds", 16),
-    };
-    const common = { store, sizes, script, settings: values.set ?? [] };
-    return counts.map((brokers) => ({ ...common, brokers, killsBroker: brokers >= 3 && !values["no-dead"] }));
-  });
+  const sizes = {
+    // One live write must not have a series twice.
+    hosts: size("hosts", 120, 4),
+    hours: size("hours", 48, 2),
+    intervalS: size("interval-s", 30),
+    wideHours: size("wide-hours", 12, 0),
+    liveS: size("live-s", 30),
+    scrapeS: size("scrape-s", 2),
+    idleS: size("idle-s", 15),
+    rounds: size("rounds", 16),
+  };
+  const common = { sizes, script, settings: values.set ?? [] };
+  const runs = counts.map(
+    (brokers): Run => ({ ...common, brokers, killsBroker: brokers >= 3 && !values["no-dead"] }),
+  );
   return { ...values, runs };
 }

@@ -1,26 +1,19 @@
 import { twoDigits, whole } from "../figures.ts";
 import { seriesPerHost } from "../queries/fleet/workload.ts";
 import { markdownTable } from "../table.ts";
-import type { Cost } from "./cost.ts";
 import type { RunResult } from "./run.ts";
 
-const titles = {
-  level: "Embedded stores",
-  redis: "A shared Redis",
-  "redis-cluster": "A Redis Cluster of three primaries",
-} as const;
-
-/** Returns the results as Markdown, with a table for each store. */
+/** Returns the results as Markdown. */
 export function renderScale(results: readonly RunResult[]): string {
   return [
     `Every number of brokers gets the same work, and result caches are off. Writes go to the brokers in turn, and all queries go to one of
 them. Figures are those of the busiest broker, unless a row says otherwise. Brackets hold the ratio to a standalone broker.`,
-    ...Array.from(Map.groupBy(results, ({ store }) => store).values(), sectionOf),
+    sectionOf(results),
   ].join("\n\n");
 }
 
 function sectionOf(runs: readonly RunResult[]): string {
-  const { store, sizes, queries, history } = runs[0]!;
+  const { sizes, queries, history } = runs[0]!;
   const standalone = runs.find(({ brokers }) => brokers === 1);
   const row = (title: string, pick: (run: RunResult) => number | undefined, factor = 1): string[] => [
     title,
@@ -31,10 +24,6 @@ function sectionOf(runs: readonly RunResult[]): string {
       return figure(value * factor) + (base ? ` [${twoDigits(value / base)}]` : "");
     }),
   ];
-  const redisRow = (title: string, pick: (run: RunResult) => readonly number[]): string[] => [
-    `each Redis primary: ${title}`,
-    ...runs.map((run) => pick(run).map(figure).join(" / ")),
-  ];
   const rows = [
     row("history: CPU s", (run) => run.history.busiest),
     row("idle: % of a core", ({ idle }) => idle.busiest / idle.wallS, 100),
@@ -43,7 +32,7 @@ function sectionOf(runs: readonly RunResult[]): string {
     row("live writes: p99 ms", ({ live }) => live.p99Ms),
     row(
       "live writes: bytes between all servers a sample",
-      ({ live, brokers }) => (brokers === 1 && store === "level" ? undefined : live.innerKB / live.samples),
+      ({ live, brokers }) => (brokers === 1 ? undefined : live.innerKB / live.samples),
       1_024,
     ),
     ...Object.keys(queries).map((title) =>
@@ -54,17 +43,10 @@ function sectionOf(runs: readonly RunResult[]): string {
     row("one broker dead, queries: CPU ms", ({ dead }) => dead?.queryMean.busiest, 1_000),
     row("the same, all survivors together", ({ dead }) => dead?.queryMean.all, 1_000),
     row("one broker dead, live writes: CPU s", ({ dead }) => dead?.live.busiest),
-    ...(store === "level"
-      ? [row("segments: MiB", ({ segmentsMB }) => segmentsMB)]
-      : [
-          redisRow("history, CPU s", (run) => run.history.redis),
-          redisRow("live writes, CPU s", ({ live }) => live.redis),
-          redisRow("sum of the queries, CPU ms", (run) => redisMs(Object.values(run.queries))),
-          redisRow("private MiB", ({ redisMB }) => redisMB),
-        ]),
+    row("segments: MiB", ({ segmentsMB }) => segmentsMB),
     ["failures", ...runs.map(({ failures }) => whole(failures))],
   ];
-  return `## ${titles[store]}
+  return `## Embedded stores
 
 ${whole(sizes.hosts)} hosts have ${whole(history.samples)} samples in ${sizes.hours} hours. Each then writes ${seriesPerHost} series every ${sizes.scrapeS} s for ${sizes.liveS} s.
 
@@ -72,12 +54,6 @@ ${markdownTable(
   ["brokers", ...runs.map(({ brokers }) => `${brokers}`)],
   rows.filter((cells) => cells.slice(1).some(Boolean)),
 )}`;
-}
-
-function redisMs(costs: readonly Cost[]): number[] {
-  return costs[0]!.redis.map((_, primary) =>
-    costs.reduce((ms, { redis }) => ms + redis[primary]! * 1_000, 0),
-  );
 }
 
 function figure(value: number): string {

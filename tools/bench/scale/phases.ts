@@ -32,7 +32,7 @@ const loading = { requestsInFlight: 4, triesMax: 600, retryMs: 200 } as const;
 const quiet = { ms: 3_000, cpuSeconds: 0.45, withinMs: 600_000 } as const;
 
 /**
- * Loads the history, and waits until it is merged or packed.
+ * Loads the history, and waits until it is merged.
  *
  * @param startedMs - the value of `performance.now()` before the brokers, which have just become ready, were started
  */
@@ -49,14 +49,12 @@ export function loadHistory(
       counts.retries += await sendAll(deployment, requests);
       counts.samples += samples;
     }
-    if (deployment.redisPids.length === 0) {
-      // Any delete flushes every journal. Otherwise more brokers would serve more of the history from memory.
-      const reply = await deployment.send(
-        "/api/v1/admin/tsdb/delete_series?match[]=no_such_metric",
-        Buffer.of(),
-      );
-      if ("failure" in reply) deployment.failures.push(`flush: ${reply.failure}`);
-    }
+    // Any delete flushes every journal. Otherwise more brokers would serve more of the history from memory.
+    const reply = await deployment.send(
+      "/api/v1/admin/tsdb/delete_series?match[]=no_such_metric",
+      Buffer.of(),
+    );
+    if ("failure" in reply) deployment.failures.push(`flush: ${reply.failure}`);
     // Each broker packs at a fixed interval from its start, so all have begun after this wait.
     await deployment.wait(packEveryMs - ((performance.now() - startedMs) % packEveryMs) + startupMs);
     await untilQuiet(deployment);

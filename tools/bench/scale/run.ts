@@ -1,4 +1,4 @@
-import { type Cost, privateMB } from "./cost.ts";
+import type { Cost } from "./cost.ts";
 import type { Deployment, DeploymentOptions } from "./deployment.ts";
 import {
   askAll,
@@ -11,12 +11,12 @@ import {
 } from "./phases.ts";
 import { hourMs, questionsOf, type Sizes } from "./workload.ts";
 
-export interface Run extends DeploymentOptions {
+export interface Run extends Omit<DeploymentOptions, "store"> {
   readonly sizes: Sizes;
   readonly killsBroker: boolean;
 }
 
-export interface RunResult extends Pick<Run, "brokers" | "store" | "sizes">, QueryCosts {
+export interface RunResult extends Pick<Run, "brokers" | "sizes">, QueryCosts {
   readonly history: HistoryCost;
   readonly idle: Cost;
   readonly live: LiveCost;
@@ -25,8 +25,6 @@ export interface RunResult extends Pick<Run, "brokers" | "store" | "sizes">, Que
   /** The data of the largest broker. It includes journal files, whose size varies, so compare `segmentsMB`. */
   readonly diskMB: number;
   readonly segmentsMB: number;
-  /** The private memory of each Redis primary. */
-  readonly redisMB: readonly number[];
   readonly failures: number;
   /** The first few different failures. */
   readonly errors: readonly string[];
@@ -46,10 +44,10 @@ export async function runScale(
   reference: QueryCosts | undefined,
   progress: (text: string) => void,
 ): Promise<RunResult> {
-  const { brokers, store, sizes } = run;
+  const { brokers, sizes } = run;
   const { failures } = deployment;
   const startedMs = performance.now();
-  await deployment.start(run);
+  await deployment.start({ ...run, store: "level" });
   // The history ends at a full hour, and before the look-back of the queries of live samples.
   const historyEndMs = Math.floor((Date.now() - 600_000) / hourMs) * hourMs;
   progress(`loading a history up to ${new Date(historyEndMs).toISOString()} into ${deployment.describe()}`);
@@ -64,7 +62,6 @@ export async function runScale(
   const stored = {
     diskMB: deployment.diskMB("."),
     segmentsMB: deployment.diskMB("store/segments"),
-    redisMB: deployment.redisPids.map(privateMB),
   };
 
   let dead: RunResult["dead"];
@@ -77,7 +74,7 @@ export async function runScale(
     dead = { ...again, live: (await writeLive(deployment, sizes)).live };
   }
   const failed = { failures: failures.length, errors: [...new Set(failures)].slice(0, 5) };
-  return { brokers, store, sizes, history, idle, live, ...asked, dead, ...stored, ...failed };
+  return { brokers, sizes, history, idle, live, ...asked, dead, ...stored, ...failed };
 }
 
 function differences(actual: QueryCosts, expected: QueryCosts, how: string): string[] {

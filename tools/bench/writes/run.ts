@@ -82,7 +82,6 @@ function newTally(): Tally {
 /** Compresses requests, and retries them as Prometheus does. */
 class Sender implements Disposable {
   readonly brokerPids: readonly number[];
-  readonly redisPids: readonly number[] = [];
   bodyBytes = 0;
   tally: Tally = newTally();
   readonly #clients: readonly Client[];

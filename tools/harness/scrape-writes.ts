@@ -1,19 +1,7 @@
-import { compressed } from "../../../packages/broker-parts/prometheus/test/support/compress.ts";
-import { encodeWrite } from "../../harness/encode-write.ts";
+import { compressed } from "../../packages/broker-parts/prometheus/test/support/compress.ts";
+import { encodeWrite } from "./encode-write.ts";
 
 export const intervalMs = 15_000;
-/** vmagent sends whole scrapes. Prometheus spreads series over shards by a hash, and each shard sends when it has enough. */
-export const senders = {
-  vmagent: { shards: 1, samplesPerRequest: 10_000 },
-  prometheus: { shards: 4, samplesPerRequest: 2_000 },
-} as const;
-export type Sender = keyof typeof senders;
-
-/** A request of remote write. */
-export interface WriteRequest {
-  readonly body: Uint8Array;
-  readonly samples: number;
-}
 
 /** In each scrape, one host in this many changes a label, which creates new series. */
 const churnOneIn = 500;
@@ -39,70 +27,29 @@ const series = families.flatMap(([family, metrics, label, values]) =>
 const valueFromEnd = 15;
 const timeBytes = 6;
 
-/**
- * The requests of one sender that scrapes hosts, by scrape. A quarter of the series is 0, a quarter is constant, and the others
- * grow.
- */
-export function createRequests(
-  sender: Sender,
-  hosts: number,
-  scrapes: number,
-  startMs: number,
-): WriteRequest[][] {
+/** Returns a body of remote write for each scrape of all hosts. A quarter of the series is 0, a quarter is constant, and the others grow. */
+export function scrapeWrites(hosts: number, scrapes: number, startMs: number): Uint8Array[] {
   const template = templateOf(startMs);
-  const scraped = Buffer.from(template.bytes);
-  const { shards: count, samplesPerRequest } = senders[sender];
-  const shards = Array.from({ length: count }, () => new Shard(samplesPerRequest));
   return Array.from({ length: scrapes }, (_, scrape) => {
-    const requests: WriteRequest[] = [];
-    for (let host = 0; host < hosts; host++) {
+    const parts = Array.from({ length: hosts }, (_, host) => {
+      const bytes = Buffer.from(template.bytes);
       fill(
-        scraped,
+        bytes,
         template,
         host,
         scrape,
         startMs + scrape * intervalMs + Math.floor((host * intervalMs) / hosts),
       );
-      for (const [i, { start, end }] of template.places.entries()) {
-        const shard = shards[(Math.imul((host << 10) + i, 0x9e3779b1) >>> 16) % count]!;
-        if (shard.add(scraped, start, end)) requests.push(shard.take());
-      }
-    }
-    // Only the first and last rounds are flushed. In between, a request may span two rounds of scrapes.
-    if (scrape === 0 || scrape === scrapes - 1) requests.push(...shards.map((shard) => shard.take()));
-    return requests.filter(({ samples }) => samples > 0);
+      return bytes;
+    });
+    return compressed(Buffer.concat(parts));
   });
-}
-
-/** Series that wait to be sent. */
-class Shard {
-  readonly #samplesMax: number;
-  readonly #bytes: Buffer;
-  #length = 0;
-  #samples = 0;
-
-  constructor(samplesMax: number) {
-    this.#samplesMax = samplesMax;
-    this.#bytes = Buffer.alloc(samplesMax * 256);
-  }
-
-  /** @returns whether a request is full */
-  add(scraped: Buffer, start: number, end: number): boolean {
-    this.#length += scraped.copy(this.#bytes, this.#length, start, end);
-    return ++this.#samples === this.#samplesMax;
-  }
-
-  take(): WriteRequest {
-    const request = { body: compressed(this.#bytes.subarray(0, this.#length)), samples: this.#samples };
-    this.#length = this.#samples = 0;
-    return request;
-  }
 }
 
 /** One encoded scrape of a host, with the offsets of the parts of each series that vary between hosts and scrapes. */
 interface Template {
   readonly bytes: Buffer;
-  readonly places: readonly Readonly<Record<"start" | "host" | "revision" | "end", number>>[];
+  readonly places: readonly Readonly<Record<"host" | "revision" | "end", number>>[];
 }
 
 function templateOf(atMs: number): Template {
@@ -115,7 +62,7 @@ function templateOf(atMs: number): Template {
   const places = parts.map((part) => {
     const start = end;
     end += part.length;
-    return { start, host: start + part.indexOf("HHHHHH"), revision: start + part.indexOf("RRR"), end };
+    return { host: start + part.indexOf("HHHHHH"), revision: start + part.indexOf("RRR"), end };
   });
   return { bytes: Buffer.concat(parts), places };
 }
