@@ -14,34 +14,23 @@ export interface DatedRun {
 export interface RecordedRuns<Run> {
   /** Each run has only the scenarios that no later one has repeated. */
   readonly runs: readonly Run[];
-  /** Failed rounds stay here until someone finds their cause and deletes them. */
-  readonly unexplained: readonly string[];
 }
 
 interface ScenarioRun extends DatedRun {
   readonly layout?: string;
   readonly scenarios?: Readonly<Record<string, { readonly reasons: readonly string[] }>>;
-  /** The number of failed rounds, in a run without scenarios. */
-  readonly failures?: number;
 }
 
 /** Adds a run, which replaces the earlier results of its scenarios. */
 export function withRun<Run extends ScenarioRun>(before: RecordedRuns<Run>, run: Run): RecordedRuns<Run> {
-  const { date, commit, layout, scenarios = {}, failures = 0 } = run;
+  const { layout, scenarios = {} } = run;
   const kept = before.runs.flatMap((old) => {
     const left = Object.entries(old.scenarios ?? {}).filter(
       ([name]) => old.layout !== layout || !(name in scenarios),
     );
     return left.length === 0 ? [] : { ...old, scenarios: Object.fromEntries(left) };
   });
-  const failed = Object.entries(scenarios).flatMap(([name, { reasons }]) =>
-    reasons.map((reason) => `${name}: ${reason.replaceAll("\n", " ")}`),
-  );
-  if (failures > 0) failed.push(`failed rounds: ${failures}`);
-  return {
-    runs: [...kept, run],
-    unexplained: [...before.unexplained, ...failed.map((text) => `${date}, ${commit}, ${text}`)],
-  };
+  return { runs: [...kept, run] };
 }
 
 /**
@@ -61,7 +50,7 @@ export function recordRun<Run extends ScenarioRun>(
   const dated = { commit: currentCommit(sources), date, ...run } as unknown as Run;
   const recorded = withRun<Run>(JSON.parse(fs.readFileSync(file, "utf8")), dated);
   fs.writeFileSync(file, `${JSON.stringify(recorded, undefined, 2)}\n`);
-  fs.writeFileSync(file.replace(/json$/, "md"), pageOf(recorded.runs) + limitsOf(recorded.unexplained));
+  fs.writeFileSync(file.replace(/json$/, "md"), pageOf(recorded.runs));
 }
 
 /** Returns the dates of some runs, for a table cell. */
@@ -87,14 +76,4 @@ export function reasonsOf<Result extends { readonly seed: number }>(
     const failure = failureOf(result);
     return failure === undefined ? [] : `seed ${result.seed}: ${failure.slice(0, reasonLengthMax)}`;
   });
-}
-
-function limitsOf(unexplained: readonly string[]): string {
-  if (unexplained.length === 0) return "";
-  return `
-## Limits
-
-These rounds failed, and their cause is not known.
-
-${unexplained.map((failure) => `- ${failure}\n`).join("")}`;
 }

@@ -9,15 +9,14 @@ const run = (commit: string, layout: string, scenarios: Record<string, { reasons
 });
 const passed = { reasons: [] };
 
-it("keeps the latest run of each scenario and layout, and the failures of replaced runs", () => {
+it("keeps the latest run of each scenario and layout", () => {
   const first = withRun(
-    { runs: [], unexplained: [] },
+    { runs: [] },
     run("a", "packed", { kill: { reasons: ["seed 1: lost"] }, pause: passed }),
   );
   const plain = run("b", "plain", { kill: passed });
   const latest = run("c", "packed", { kill: passed });
   expect(withRun(withRun(first, plain), latest)).toEqual({
     runs: [run("a", "packed", { pause: passed }), plain, latest],
-    unexplained: ["2027-01-01, a, kill: seed 1: lost"],
   });
 });

@@ -94,7 +94,6 @@ async function main(): Promise<void> {
   }
   const tookSeconds = Math.round((performance.now() - beganMs) / 1_000);
   progress(`took ${tookSeconds} s`);
-  parts.push(`The run took ${(tookSeconds / 60).toFixed(1)} minutes.`);
   if (!options.write) return;
   writeFileSync(resultFile, `${parts.join("\n").trimEnd()}\n`);
   progress(`written to ${path.relative(root, resultFile)}`);
