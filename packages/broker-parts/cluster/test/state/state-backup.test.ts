@@ -10,7 +10,7 @@ const backup = encodeStateBackup({ state, createdAtMs: 7 });
 
 it("a backup has the state, and no secret", () => {
   expect(decodeStateBackup(backup)).toEqual({ state, createdAtMs: 7 });
-  expect(Buffer.from(backup).toString()).not.toContain(text.split("_").at(-1));
+  expect(Buffer.from(backup).toString()).not.toContain(text.slice(-32));
 });
 
 it("a backup that is cut short or has changed anywhere is refused", () => {
