@@ -6,6 +6,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { freePorts } from "../harness/free-port.ts";
+import { environmentOf } from "../harness/kubernetes/load-balancer.ts";
 import { TempDirectory } from "../harness/temp-directory.ts";
 import { waiting } from "../harness/waiting.ts";
 import { findProgram } from "../setup.mjs";
@@ -34,7 +35,7 @@ test.runIf(haproxy !== undefined)(
       .replace("bind :7480", `bind 127.0.0.1:${httpPort}`)
       .replaceAll(/mon-(\d)\.example\.org:\d+/g, (_, n) => `127.0.0.1:${ports[n - 1]}`);
     await writeFile(file, config);
-    const balancer = spawn(haproxy!, ["-db", "-f", file], { stdio: "ignore" });
+    const balancer = spawn(haproxy!, ["-db", "-f", file], { env: environmentOf(haproxy!), stdio: "ignore" });
     onTestFinished(() => void balancer.kill());
     const expectBroker = (name: RegExp): Promise<void> =>
       vi.waitFor(async () => {

@@ -1,6 +1,5 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { globSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -10,6 +9,7 @@ import { AccessRole } from "@mon/proto";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { BrokerProcess } from "../harness/broker-process.ts";
 import { freePort } from "../harness/free-port.ts";
+import { environmentOf } from "../harness/kubernetes/load-balancer.ts";
 import { waiting } from "../harness/waiting.ts";
 import { findProgram, root } from "../setup.mjs";
 
@@ -78,7 +78,7 @@ beforeAll(async () => {
     file,
     `pid ${folder}/pid; error_log stderr; events {} http { access_log off; ${temporary.join(" ")}\n${server}}`,
   );
-  const env = { LD_LIBRARY_PATH: globSync(path.join(nginx, "../../lib/*-linux-gnu")).join(":") };
+  const env = environmentOf(nginx);
   await promisify(execFile)(nginx, ["-t", "-c", file], { env });
   const child = spawn(nginx, ["-g", "daemon off;", "-c", file], { env, stdio: "ignore" });
   const exited = once(child, "exit");

@@ -18,6 +18,11 @@ const commands = {
   nginx: { check: ["-t", "-c"], serve: ["-g", "daemon off;", "-c"] },
 } as const;
 
+/** Returns the environment in which an unpacked program finds the libraries that were unpacked with it. */
+export function environmentOf(program: string): NodeJS.ProcessEnv {
+  return { LD_LIBRARY_PATH: globSync(path.join(program, "../../lib/*-linux-gnu")).join(":") };
+}
+
 /** HAProxy or nginx with the configuration in `deploy`, at the network's address for `mon.example.org`. */
 export class LoadBalancer implements AsyncDisposable {
   readonly #process: ChildProcess;
@@ -57,7 +62,7 @@ export class LoadBalancer implements AsyncDisposable {
     const file = path.join(folder, files[name]);
     await writeFile(file, here);
 
-    const env = { LD_LIBRARY_PATH: globSync(path.join(installation, "lib/*-linux-gnu")).join(":") };
+    const env = environmentOf(program);
     const { check, serve } = commands[name];
     await promisify(execFile)(program, [...check, file], { env });
     return new LoadBalancer(spawn(program, [...serve, file], { env, stdio: "ignore" }));
