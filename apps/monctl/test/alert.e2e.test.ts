@@ -145,7 +145,7 @@ describe.each(deployments)("alert on %s", (deployment) => {
   });
 
   it.each([
-    [["silence", "db-7"], 2, 'expected a condition such as instance=db-7, got "db-7"'],
+    [["silence", "HostDown", "db-7"], 2, 'expected a condition such as instance=db-7, got "db-7"'],
     [["silence", "a=~("], 2, "a"],
     [["unsilence", "x"], 3, "there is no silence x"],
     [["remove", "x"], 3, "there are no rules x"],

@@ -23,8 +23,8 @@ it.each(deployments)(
       code: 0,
       stdout: `store.retentionMs: 7d → 14d\nquery.timeoutMs: 20s → 5s\nversion 1 is in force on ${all} brokers\n`,
     });
-    expect((await config("get", "store.retentionMs", "--no-headers")).stdout).toBe(
-      "store.retentionMs  14d  cluster\n",
+    expect((await config("get", "store.retentionMs", "--no-headers")).stdout).toMatch(
+      /^store.retentionMs +14d +cluster +anonymous, .+\n$/,
     );
     expect((await config("diff", "--nodes")).stdout).toMatch(
       /query.timeoutMs +one +20s +--set query.timeoutMs +5s, the cluster's/,

@@ -7,7 +7,9 @@ import {
   HostService,
   MemberState,
   PeerHealth,
+  PromqlService,
   ScalingService,
+  TargetService,
 } from "@mon/proto";
 
 const now = { epoch: 4n, ...ringOf(["mon-1", "mon-2", "mon-3"]) };
@@ -56,6 +58,7 @@ export function handingOverRoutes(router: ConnectRouter): void {
       waiting: ["remove mon-2"],
       uncleared: [],
     }),
+    listSigners: () => ({}),
     estimateCopySize: () => ({ bytes: 3n * 2n ** 30n }),
     getRaftStatus: () => ({
       nodeId: "mon-1",
@@ -78,6 +81,12 @@ export function handingOverRoutes(router: ConnectRouter): void {
   });
   router.service(AlertService, { listRuleGroups: () => ({}) });
   router.service(HostService, { findHosts: () => ({}), listScans: () => ({}) });
+  router.service(PromqlService, {
+    async *evaluate() {
+      yield { summary: {} };
+    },
+  });
+  router.service(TargetService, { listTargets: () => ({}) });
   router.service(ScalingService, { getScaling: () => ({}), listScalingDecisions: () => ({}) });
 }
 
