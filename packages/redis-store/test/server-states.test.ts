@@ -5,8 +5,11 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "v
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import type { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { until } from "../../../tools/harness/until.ts";
+import { KeySpace } from "../src/keys/key-space.ts";
 import { Script } from "../src/servers/script.ts";
+import { commandsOf } from "../src/servers/server-commands.ts";
 import { slotOf } from "../src/servers/slot.ts";
+import { ServerHealthWatch } from "../src/upkeep/server-health.ts";
 import { admin, batch, encoded, open, persist, send, textOf } from "./support/servers.ts";
 
 let deployment: RedisDeployment;
@@ -111,6 +114,19 @@ test("OOM within a script is the server's state, not the script's error", async 
   await configure("maxmemory", "1");
   const outcome = await send(servers, "a", [`EVALSHA ${script.sha} 1 x:{a} 1`]);
   expect(outcome.error).toMatchObject({ fault: "out-of-memory" });
+});
+
+test("OOM: the first check of a full server has its memory and its limit", async () => {
+  const servers = await open(deployment);
+  await configure("maxmemory", "1");
+  const watch = new ServerHealthWatch({
+    servers: commandsOf(servers),
+    keys: new KeySpace("monitor:"),
+    copies: 1,
+  });
+  const [health] = await watch.look();
+  expect(health).toMatchObject({ problem: expect.stringContaining("OOM"), maxMemoryBytes: 1 });
+  expect(health!.usedBytes).toBeGreaterThan(100_000);
 });
 
 test("NOREPLICAS: refused until there are replicas enough", async () => {

@@ -10,7 +10,7 @@ export interface ServerHealth {
   readonly problem: string | undefined;
   /** The server's `used_memory` in bytes, as of its last response. */
   readonly usedBytes: number;
-  /** The server's `maxmemory` in bytes, where 0 means no limit; absent if this check has failed. */
+  /** The server's `maxmemory` in bytes, where 0 means no limit; absent if the server did not respond to this check. */
   readonly maxMemoryBytes?: number;
   /** The server's `mem_fragmentation_ratio`, as of its last response; 0 before the first. */
   readonly fragmentation: number;
@@ -72,37 +72,43 @@ export class ServerHealthWatch {
 
   async #lookAt({ name, tag }: PrimarySlots, before: HealthCheck | undefined): Promise<HealthCheck> {
     const { servers, keys, timeoutMs = 1_000 } = this.#deps;
-    const { usedBytes = 0, fragmentation = 0, replicas = 0 } = before ?? {};
     const signal = AbortSignal.timeout(timeoutMs);
+    const reading = this.#readFigures(tag, signal);
     try {
-      const [, sections] = await Promise.all([
+      const [figures] = await Promise.all([
+        reading,
         servers.send(tag, [["SET", keys.probe(tag), "", "PX", probeMs]], { signal }),
-        servers.read(
-          tag,
-          [
-            ["INFO", "memory"],
-            ["INFO", "replication"],
-          ],
-          { signal },
-        ),
         assertRequiredCommands(this.#deps, { name, tag }, signal),
       ]);
-      const info = infoFrom(sections.join("\r\n"));
-      const number = (field: string): number => Number(info.get(field) ?? 0);
-      const health = {
-        name,
-        usedBytes: number("used_memory"),
-        maxMemoryBytes: number("maxmemory"),
-        fragmentation: number("mem_fragmentation_ratio"),
-        replicas: replicasInSync(info),
-      };
-      return { ...health, problem: this.#tooFew(health), isLate: false };
+      return { name, ...figures, problem: this.#tooFew({ name, ...figures }), isLate: false };
     } catch (error) {
       if (signal.aborted && before?.isLate === false && before.problem === undefined)
         return { ...before, isLate: true };
       const why = signal.aborted ? `no answer within ${timeoutMs} ms` : messageOf(error);
-      return { name, problem: named(name, why), usedBytes, fragmentation, replicas, isLate: false };
+      // A server that refuses writes, for example because it is full, still reports its figures.
+      const { usedBytes = 0, fragmentation = 0, replicas = 0 } = before ?? {};
+      const figures = await reading.catch(() => ({ usedBytes, fragmentation, replicas }));
+      return { name, ...figures, problem: named(name, why), isLate: false };
     }
+  }
+
+  async #readFigures(tag: string, signal: AbortSignal): Promise<Omit<ServerHealth, "name" | "problem">> {
+    const sections = await this.#deps.servers.read(
+      tag,
+      [
+        ["INFO", "memory"],
+        ["INFO", "replication"],
+      ],
+      { signal },
+    );
+    const info = infoFrom(sections.join("\r\n"));
+    const number = (field: string): number => Number(info.get(field) ?? 0);
+    return {
+      usedBytes: number("used_memory"),
+      maxMemoryBytes: number("maxmemory"),
+      fragmentation: number("mem_fragmentation_ratio"),
+      replicas: replicasInSync(info),
+    };
   }
 
   #tooFew({ name, replicas }: Pick<ServerHealth, "name" | "replicas">): string | undefined {
