@@ -67,8 +67,21 @@ export async function deleteSamples(
       throw new MonctlError("MONCTL_CONFLICT", "nothing was deleted");
   }
   await before?.(preview);
-  const { pendingBrokerIds } = await call(context, target, ({ result }) => result);
-  return { preview, dryRun, pendingBrokerIds };
+  try {
+    const { pendingBrokerIds } = await call(context, target, ({ result }) => result);
+    return { preview, dryRun, pendingBrokerIds };
+  } catch (error) {
+    throw withUnknownOutcome(MonctlError.from(error));
+  }
+}
+
+/** Replaces the advice to retry if the delete may have been applied, because a repeat would also delete what was written since. */
+function withUnknownOutcome(error: MonctlError): MonctlError {
+  const { code, message, details, facts, cause } = error;
+  if (code !== "MONCTL_UNREACHABLE" && code !== "MONCTL_TIMEOUT" && code !== "MONCTL_NOT_LEADER")
+    return error;
+  const hint = "the delete may have been applied; check with --dry-run before you repeat it";
+  return new MonctlError(code, message, { hint, details, facts, cause });
 }
 
 /** Calls `DeleteSeries`, and returns a part of its last message. */
