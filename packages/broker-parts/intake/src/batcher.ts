@@ -140,7 +140,7 @@ export class Batcher {
   /** Refuses the fragments that have been queued too long, and sets the timer for the oldest remaining one. */
   #refuseExpired(): void {
     this.#waitTimer = undefined;
-    const fate = retry(`the store had no room for another flush within ${this.#waitMsMax} ms`);
+    const fate = retry(`the store was busy with earlier writes for ${this.#waitMsMax} ms`);
     let waitedMs = this.#waitedMs();
     while (waitedMs !== undefined && waitedMs >= this.#waitMsMax) {
       for (const write of this.#take(1, 0)) write.landed(fate);
