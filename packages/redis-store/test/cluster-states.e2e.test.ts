@@ -178,6 +178,7 @@ test("TRYAGAIN: a transaction over keys on both sides waits until the slot is wh
   const refused = await send(impatient, "both", lines);
   expect(refused.error).toMatchObject({ fault: "unserved", isRetryable: true });
   expect(refused.error?.message).toContain("TRYAGAIN");
+  expect(refused.error?.message).toContain(`slot ${slotOf("both")} is being moved`);
   const pending = send(servers, "both", lines);
   await migration.finish();
   expect(await pending).toMatchObject({ replies: [4] });
@@ -333,4 +334,17 @@ test("SIGKILL of a primary: writers go on at its replica, and nothing with two c
     replies: [acknowledged.length],
   });
   expect(servers.primaries().map(({ name }) => name)).not.toContain(`127.0.0.1:${address.port}`);
+});
+
+test("ASK: the error names the slot when the target of its move is dead", async () => {
+  await using own = await startDeployment("cluster");
+  const servers = await open(own);
+  const migration = migrationOf(own, servers, "dead");
+  await send(servers, "dead", ["SET moves:{dead} 1"]);
+  await migration.begin();
+  await migration.move("moves:{dead}");
+  await migration.target.kill();
+  const { error } = await send(servers, "dead", ["INCR moves:{dead}"]);
+  expect(error).toMatchObject({ code: "STORE_UNAVAILABLE", isRetryable: true, isInDoubt: true });
+  expect(error?.message).toContain(`slot ${slotOf("dead")} is being moved`);
 });

@@ -198,11 +198,14 @@ export class Dispatcher {
       }
       if (next.length === 0)
         return this.#answer(batch, replies, fewest([...reached.values()]), 0, sent[0]!.server);
-      if (round >= this.#options.redirectionsMax) return { error: refusal(sent[0]!.server, last, true) };
+      if (round >= this.#options.redirectionsMax) {
+        const error = refusal(sent[0]!.server, last, true);
+        return { error: ["TRYAGAIN", "ASK"].includes(last.error.code) ? duringMove(error, slot) : error };
+      }
       if (mustWait) await delay(backoffMs(round, tryAgainDelayMsMin, tryAgainDelayMsMax));
       for (const group of byServer(next)) {
         const error = await this.#resend(group, batch, replies, reached);
-        if (error !== undefined) return { error };
+        if (error !== undefined) return { error: group[0]!.isAsking ? duringMove(error, slot) : error };
       }
       sent = next;
     }
@@ -329,6 +332,12 @@ function byServer(pending: readonly Pending[]): readonly (readonly Pending[])[] 
 function refusal(server: ServerLinks, { error, fault }: StateError, isInDoubt: boolean): ServerError {
   const facts = { fault: fault.fault, isRetryable: true, isInDoubt, retryDelayMs: fault.retryDelayMs };
   return new ServerError("STORE_UNAVAILABLE", `redis at ${server.name}: ${error.message}`, facts);
+}
+
+/** Adds to an error that its slot is migrating. Redis leaves a slot in that state when a reshard is interrupted. */
+function duringMove(error: ServerError, slot: number): ServerError {
+  const move = `slot ${slot} is being moved: if that was interrupted, run redis-cli --cluster fix`;
+  return new ServerError(error.code, `${error.message} (${move})`, error, { cause: error });
 }
 
 function unserved(slot: number): ServerError {

@@ -113,6 +113,8 @@ function storeFindings(
 
 /** Recognizes the cause by the error message of the operating system or of Redis. */
 function remedyFor(unavailable: string): string {
+  if (/slot \d+ is being moved/.test(unavailable))
+    return "wait for the reshard, or run redis-cli --cluster fix if it was interrupted";
   if (/\bOOM\b/.test(unavailable)) return `raise maxmemory, or ${keepLess}`;
   if (/\bNOREPLICAS\b/.test(unavailable)) return "start or add a replica, or lower min-replicas-to-write";
   if (/replicas are in sync/.test(unavailable)) return "start or add a replica, or lower store.redis.copies";
