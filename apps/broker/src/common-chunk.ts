@@ -5,6 +5,7 @@
 export * as commonBase from "@mon/base";
 export * as commonAddress from "@mon/base/address";
 export * as commonInternal from "@mon/base/internal";
+export * as commonErrors from "@mon/base/internal-errors";
 export * as commonNode from "@mon/base/node";
 export * as commonHistograms from "@mon/promql/histograms";
 export * as commonAllocator from "@mon/runtime/allocator";

@@ -81,7 +81,7 @@ async function main(): Promise<void> {
   const config = fitToMemory(local.started, memoryLimitBytes());
   if (action === "recover") {
     const say = (text: string): void => void process.stdout.write(text);
-    const { recoverCluster } = await import("@mon/cluster-node/member");
+    const { recoverCluster } = await import("./member-code.ts");
     await recoverCluster(
       {
         config,
@@ -100,12 +100,11 @@ async function main(): Promise<void> {
   const audited = auditLogger(logger);
   const audit = new AuditLog(audited, () => performance.now());
   const identity = IdentityFile.open(config);
-  const member = identity && (await import("@mon/cluster-node/member"));
-  const internal = identity && (await import("@mon/cluster-node/internal"));
+  const member = identity && (await import("./member-code.ts"));
   const cluster =
     identity &&
-    internal &&
-    new internal.ClusterMember({
+    member &&
+    new member.ClusterMember({
       config,
       identity,
       version,
