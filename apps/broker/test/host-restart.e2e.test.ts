@@ -44,6 +44,9 @@ it("a broker that is alone knows after kill -9 what it has answered for, and bri
       expect((await hostsOf(broker).getHost({ key: "web-1" })).host).toMatchObject({ state });
     await hostsOf(broker).registerHost({ hostId: "web-1" });
     await vi.waitFor(isNow(HostState.REGISTERED), waiting);
+    // The stored history keeps only the last transition of each second.
+    const nextSecondMs = 1_000 * (Math.floor(Date.now() / 1_000) + 1);
+    await vi.waitFor(() => expect(Date.now()).toBeGreaterThanOrEqual(nextSecondMs), waiting);
     await broker.monitor.heartbeat({ hostId: "web-1" });
     await vi.waitFor(isNow(HostState.HEALTHY), waiting);
     await broker.stop();
