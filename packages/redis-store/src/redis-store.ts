@@ -55,7 +55,7 @@ import { firstTimestamps } from "./read/host-index.ts";
 import { hostsWithoutMatch } from "./read/hosts-without-match.ts";
 import { targetsOf } from "./read/listed-ahead.ts";
 import type { CacheUse } from "./read/lru-cache.ts";
-import { newestScript } from "./read/newest-probe.ts";
+import { newestScript, omittingScript } from "./read/newest-probe.ts";
 import { exportPartition } from "./read/partition-export.ts";
 import { listPartitions } from "./read/partitions.ts";
 import { pickScript } from "./read/pick-script.ts";
@@ -175,6 +175,7 @@ export class RedisStore implements MetricStore {
           logChangeScript,
           pickScript,
           newestScript,
+          omittingScript,
         ],
         now: this.#deps.now,
       });

@@ -1,7 +1,8 @@
 import { fragmentFromSamples } from "@mon/store";
 import { SeriesDictionary } from "@mon/store/driver";
-import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { RedisStore } from "../src/index.ts";
+import { NewestProbe } from "../src/read/newest-probe.ts";
 import { useStandalone } from "./support/standalone.ts";
 
 const server = useStandalone();
@@ -73,4 +74,86 @@ it("pauses between reloads of a large host for statistics, but not for queries",
   await store.write([scrape(nowMs, ["c"])]);
   clockMs += 60_000;
   await expect.poll(counted, { timeout: 60_000 }).toBe(10_003);
+});
+
+describe("a large host with ended series", () => {
+  const hourMs = 3_600_000;
+  const ended = Array.from({ length: 5_000 }, (_, i) => `ended_${i}`);
+
+  async function namesSince(store: RedisStore, startMs = nowMs - hourMs): Promise<string[]> {
+    const names: string[] = [];
+    for await (const { series } of store.series({ range: { startMs, endMs: nowMs } }))
+      names.push(...series.map(({ name }) => name));
+    return names;
+  }
+
+  async function bytesSent(): Promise<number> {
+    return Number(/total_net_output_bytes:(\d+)/.exec(await server.redis.info("stats"))![1]);
+  }
+
+  async function openWithHost(): Promise<RedisStore> {
+    const store = await open();
+    await store.write([scrape(nowMs - 9 * hourMs, ended), scrape(nowMs - 5, ["a", "b"])]);
+    expect(await namesSince(store)).toEqual(["a", "b"]);
+    return store;
+  }
+
+  it("does not fetch their last values again when the live series change", async () => {
+    const store = await openWithHost();
+    await store.write([scrape(nowMs, ["a", "ended_7"], 2)]);
+    const before = await bytesSent();
+    expect(await namesSince(store)).toEqual(["a", "b", "ended_7"]);
+    const values = await lastValuesOf(store);
+    expect((await bytesSent()) - before).toBeLessThan(scrape(0, ended).bytes.length / 4);
+    expect(values).toHaveLength(5_002);
+    expect(values).toEqual(expect.arrayContaining(["a=2", "b=1", "ended_6=1", "ended_7=2"]));
+  });
+
+  it("notices when the same samples arrive again with a later timestamp", async () => {
+    const store = await openWithHost();
+    expect(await namesSince(store, nowMs - 5 * hourMs)).toHaveLength(2);
+    await (await open()).write([scrape(nowMs - 4 * hourMs, ended)]);
+    expect(await namesSince(store, nowMs - 5 * hourMs)).toHaveLength(5_002);
+  });
+
+  it("notices when release 0.4.0 overwrites a field that has no timestamp in its name", async () => {
+    await openWithHost();
+    const key = "monitor:hosts:{h}";
+    const field = (await server.redis.hkeysBuffer(key)).find(
+      (one) => one.length === 25 && Number(one.readBigInt64BE(17)) === nowMs - 9 * hourMs,
+    )!;
+    const value = (await server.redis.hgetBuffer(key, field))!;
+    await server.redis.multi().hdel(key, field).hset(key, field.subarray(0, 17), value).exec();
+    const store = await open();
+    expect(await namesSince(store)).toEqual(["a", "b"]);
+    value.writeBigInt64BE(BigInt(nowMs - 60_000));
+    await server.redis.hset(key, field.subarray(0, 17), value);
+    expect(await namesSince(store)).toHaveLength(5_002);
+  });
+
+  it("does not use a read that omits values which the host's state has lost meanwhile", async () => {
+    const store = await openWithHost();
+    const read = NewestProbe.prototype.read;
+    const spy = vi.spyOn(NewestProbe.prototype, "read");
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementationOnce(async function (this: NewestProbe, hostIds, stateOf) {
+      const records = await read.call(this, hostIds, stateOf);
+      stateOf("h")!.dictionary = undefined;
+      this.forget(stateOf("h")!);
+      return records;
+    });
+    expect(await lastValuesOf(store)).toHaveLength(5_002);
+    expect(spy).toHaveBeenCalled();
+  });
+
+  it("returns to their older values after another broker's delete (R20)", async () => {
+    const store = await openWithHost();
+    await store.write([scrape(nowMs - 8 * hourMs, ["ended_1"], 2)]);
+    expect(await lastValuesOf(store)).toContain("ended_1=2");
+    await (await open()).deleteSamples({
+      selectors: [[{ label: "__name__", type: "=", value: "ended_1" }]],
+      range: { startMs: nowMs - 8 * hourMs, endMs: nowMs },
+    });
+    expect(await lastValuesOf(store)).toContain("ended_1=1");
+  });
 });

@@ -11,7 +11,15 @@ export interface LatestFragment {
   readonly isPointer: boolean;
   readonly timestampMs: number;
   readonly bytes: Uint8Array;
+  /** Whether the read left out the bytes, because the reader had them already. */
+  readonly isOmitted?: true;
 }
+
+/**
+ * The size of an `o` field, and the offset of the timestamp in an `n` field. A field that ends with a timestamp always has the same
+ * samples. Release 0.4.0 and earlier write `n` fields without one, and overwrite them when equal samples arrive later.
+ */
+export const shortFieldBytes = 17;
 
 /** The id of a fragment's series list, in Latin-1. */
 export function seriesListOf({ field }: Pick<LatestFragment, "field">): string {
@@ -67,6 +75,11 @@ export function readHostRecord(
     const value = entries[i + 1]!;
     switch (field[0]) {
       case n: {
+        if (value.length === 0 && field.length > shortFieldBytes) {
+          const timestampMs = instantAt(field, shortFieldBytes);
+          latestFragments.push({ field, isPointer: false, timestampMs, bytes: value, isOmitted: true });
+          break;
+        }
         const bytes = seriesLists ? fragmentIn(value, field, seriesLists) : value.subarray(0, 0);
         if (bytes !== undefined)
           latestFragments.push({ field, isPointer: false, timestampMs: instantAt(value, 0), bytes });

@@ -36,6 +36,8 @@ const loadedPage = { series: 8_192, firstHosts: 8 } as const;
 const seriesPerTurn = 512;
 /** A refresh searches this many series for selected ones that seem to have ended. It asks Redis about all further hosts. */
 const checkedSeriesMax = 262_144;
+/** For a host with more series, asking Redis what has changed is cheaper than searching the series or reading them again. */
+const largeHostSeries = 4_096;
 /** The maximum number of attempts to read a registry partition that changes during the read. */
 const attemptsMax = 4;
 /** Idle hosts may take this share of `hostBytesMax`, and are recalled only while all hosts together take less than the second share. */
@@ -399,7 +401,8 @@ export class Mirror {
       if (known.series.size > series.length) catalogue.forget([hostId]);
     }
     const host = takeHost(catalogue, stored);
-    this.#probe.forget(host);
+    if (host.series.size > largeHostSeries) this.#probe.remember(host, record);
+    else this.#probe.forget(host);
     this.#versions.set(hostId, record.version);
   }
 
@@ -471,7 +474,8 @@ export class Mirror {
    */
   async update(hostIds: readonly string[], isProbed = false): Promise<void> {
     const { catalogue } = this;
-    const records = await this.#records(hostIds, await readHashes(this.#deps, hostIds));
+    const hashes = await this.#probe.read(hostIds, (hostId) => catalogue.host(hostId));
+    const records = await this.#records(hostIds, hashes);
     const stale: string[] = [];
     for (const [i, hostId] of hostIds.entries()) {
       const record = records[i]!;
@@ -479,11 +483,15 @@ export class Mirror {
       const lastSeenMs = lastSeenOf(record) ?? 0;
       if (record.version === "") {
         if (host !== undefined) this.#forget([hostId]);
-      } else if (host !== undefined && this.#versions.get(hostId) === record.version) {
+      } else if (
+        host !== undefined &&
+        this.#versions.get(hostId) === record.version &&
+        this.#probe.completes(host, record)
+      ) {
         const { size } = host.series;
         updateLatest(catalogue, host, record);
         if (host.series.size !== size) this.#generation++;
-        if (isProbed) this.#probe.remember(host, record);
+        if (isProbed || size > largeHostSeries) this.#probe.remember(host, record);
       } else if (catalogue.evicted.has(hostId) && (this.#isFull || this.#isLongAgo(lastSeenMs)))
         catalogue.evicted.see(hostId, lastSeenMs);
       else stale.push(hostId);
@@ -525,8 +533,9 @@ export class Mirror {
       if (host === undefined) continue;
       if (host.lastSeenMs < range.startMs) doubtful.push(host);
       else if (host.outline().oldestMs < range.startMs) {
-        checked += host.series.size;
-        if (checked > checkedSeriesMax || hasEndedMatch(host)) doubtful.push(host);
+        const { size } = host.series;
+        if (size <= largeHostSeries) checked += size;
+        if (size > largeHostSeries || checked > checkedSeriesMax || hasEndedMatch(host)) doubtful.push(host);
       }
     }
     for (let begin = 0; begin < doubtful.length; begin += hostsPerPage) {

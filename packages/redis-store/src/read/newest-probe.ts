@@ -1,31 +1,49 @@
-import type { HostState } from "@mon/store/driver";
+import { beginsWithInstance, type HostState } from "@mon/store/driver";
 import { instantAt } from "../keys/fragment-field.ts";
 import { pointerFieldOf, readPointer } from "../keys/latest-pointer.ts";
 import { Script } from "../servers/script.ts";
 import { slotOf } from "../servers/slot.ts";
 import { ask, bytesOf, textOf } from "./ask.ts";
-import type { HostRecord, PointerPlace } from "./host-record.ts";
+import { type HostRecord, type PointerPlace, readHostRecord, shortFieldBytes } from "./host-record.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 
-/** Returns the `n` and `o` fields of a host's hash. Each `n` field is followed by its fragment's timestamp. KEYS: host. */
+/** Returns the `n` and `o` fields of a host's hash. An `n` field that has no timestamp is followed by that of its fragment. KEYS: host. */
 export const newestScript: Script = new Script(`
 local found = {}
 for _, field in ipairs(redis.call('HKEYS', KEYS[1])) do
   local kind = string.sub(field, 1, 1)
-  if kind == 'n' then found[#found + 1] = field .. string.sub(redis.call('HGET', KEYS[1], field), 1, 8) end
-  if kind == 'o' then found[#found + 1] = field end
+  if kind == 'n' and #field == ${shortFieldBytes} then
+    found[#found + 1] = field .. string.sub(redis.call('HGET', KEYS[1], field), 1, 8)
+  elseif kind == 'n' or kind == 'o' then
+    found[#found + 1] = field
+  end
 end
 return found
 `);
 
-/** The newest fragments of a host when they were last read. */
+/** As HGETALL, but some fields get an empty value. KEYS: host. ARGV: those fields. */
+export const omittingScript: Script = new Script(`
+local is_omitted, found = {}, {}
+for _, field in ipairs(ARGV) do is_omitted[field] = true end
+for i, field in ipairs(redis.call('HKEYS', KEYS[1])) do
+  found[2 * i - 1], found[2 * i] = field, is_omitted[field] and '' or redis.call('HGET', KEYS[1], field)
+end
+return found
+`);
+
+/** The newest fragments of a host when they were last read. Fields are in Latin-1. */
 interface Snapshot {
-  /** The timestamp for each field of the host's hash; negative infinity for a dangling pointer. */
-  readonly timestampsMs: ReadonlyMap<string | undefined, number>;
+  /** The timestamp for each `n` and `o` field, without the timestamp in its name; negative infinity for a dangling pointer. */
+  readonly timestampsMs: ReadonlyMap<string, number>;
   readonly pointers: readonly PointerPlace[];
+  /** The fields that cannot change, and whose samples are in the host's dictionary. */
+  readonly omittable: ReadonlySet<string>;
 }
 
-/** Finds out whether the newest fragments of hosts have changed, without fetching them. */
+/**
+ * Avoids fetching the newest fragments of a host again. They have the last value of every series that has ended, so most of their
+ * bytes never change.
+ */
 export class NewestProbe {
   readonly #deps: BucketDeps;
   readonly #snapshots = new WeakMap<HostState, Snapshot>();
@@ -34,10 +52,65 @@ export class NewestProbe {
     this.#deps = deps;
   }
 
+  /** Records that a host's state has the values of a record. */
   remember(host: HostState, { latestFragments, pointers }: HostRecord): void {
-    const timestampsMs = new Map(pointers.map(({ field }) => [textOf(field), Number.NEGATIVE_INFINITY]));
-    for (const { field, timestampMs } of latestFragments) timestampsMs.set(textOf(field), timestampMs);
-    this.#snapshots.set(host, { timestampsMs, pointers });
+    const timestampsMs = new Map(pointers.map(({ field }) => [shortOf(field), Number.NEGATIVE_INFINITY]));
+    const omittable = new Set<string>();
+    for (const { field, timestampMs, bytes, isOmitted } of latestFragments) {
+      timestampsMs.set(shortOf(field), timestampMs);
+      if (isOmitted || (field.length > shortFieldBytes && beginsWithInstance(bytes)))
+        omittable.add(textOf(field)!);
+    }
+    // The fields are copied, because they are views of a large reply.
+    const copies = pointers.map(({ field, blockStartMs }) => ({
+      field: new Uint8Array(field),
+      blockStartMs,
+    }));
+    this.#snapshots.set(host, { timestampsMs, pointers: copies, omittable });
+  }
+
+  /**
+   * Reads the hashes of hosts, without the fragments that their states already have. Check {@link completes} before using a record.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
+  async read(
+    hostIds: readonly string[],
+    stateOf: (hostId: string) => HostState | undefined,
+  ): Promise<HostRecord[]> {
+    const { servers, keys, seriesLists } = this.#deps;
+    const replies = await ask(
+      servers,
+      hostIds.map((hostId) => {
+        const host = stateOf(hostId);
+        const omittable = host && this.#snapshots.get(host)?.omittable;
+        return {
+          slot: slotOf(hostId),
+          encode: (commands) => {
+            if (omittable === undefined || omittable.size === 0) {
+              commands.begin(2).text("HGETALL").text(keys.host(hostId));
+              return;
+            }
+            commands
+              .begin(4 + omittable.size)
+              .text("EVALSHA")
+              .text(omittingScript.sha)
+              .text("1")
+              .text(keys.host(hostId));
+            for (const field of omittable) commands.text(field);
+          },
+        };
+      }),
+    );
+    return replies.map(([reply]) => readHostRecord(bytesOf(reply), seriesLists));
+  }
+
+  /** Whether a host's state has all that a record omits. It may not if the host was loaded again during the read. */
+  completes(host: HostState, { latestFragments }: HostRecord): boolean {
+    const omittable = this.#snapshots.get(host)?.omittable;
+    return latestFragments.every(
+      ({ field, isOmitted }) => !isOmitted || omittable?.has(textOf(field)!) === true,
+    );
   }
 
   forget(host: HostState): void {
@@ -51,7 +124,7 @@ export class NewestProbe {
       const snapshot = this.#snapshots.get(host);
       if (snapshot === undefined) return [];
       const { timestampsMs } = snapshot;
-      const pointers = snapshot.pointers.filter(({ field }) => timestampsMs.get(textOf(field))! < startMs);
+      const pointers = snapshot.pointers.filter(({ field }) => timestampsMs.get(shortOf(field))! < startMs);
       return [{ hostId: host.hostId, timestampsMs, pointers }];
     });
     const replies = await ask(
@@ -72,15 +145,15 @@ export class NewestProbe {
     const unchanged = known.filter(({ timestampsMs, pointers }, i) => {
       const [entries, ...values] = replies[i]!;
       const isKnown = (entry: Uint8Array): boolean => {
-        const timestampMs = timestampsMs.get(textOf(entry.subarray(0, fieldBytes)));
-        return entry.length === fieldBytes
+        const timestampMs = timestampsMs.get(shortOf(entry));
+        return entry.length === shortFieldBytes
           ? timestampMs !== undefined
-          : timestampMs === instantAt(entry, fieldBytes);
+          : timestampMs === instantAt(entry, shortFieldBytes);
       };
       const hasStayed = ({ field }: PointerPlace, at: number): boolean => {
         const value = values[at];
         return (
-          value instanceof Uint8Array && readPointer(value)?.timestampMs === timestampsMs.get(textOf(field))
+          value instanceof Uint8Array && readPointer(value)?.timestampMs === timestampsMs.get(shortOf(field))
         );
       };
       const found = bytesOf(entries);
@@ -91,5 +164,6 @@ export class NewestProbe {
   }
 }
 
-/** A field has a letter, the id of a series list, and the id of a fragment or the name of a pointer. */
-const fieldBytes = 17;
+function shortOf(field: Uint8Array): string {
+  return textOf(field.subarray(0, shortFieldBytes))!;
+}

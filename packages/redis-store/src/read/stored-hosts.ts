@@ -141,7 +141,8 @@ export function updateLatest(catalogue: Catalogue, host: HostState, record: Host
   const kept = host.seriesLists.slice();
   const taken = new Map<string, HostState["seriesLists"][number]>();
   for (const latest of record.latestFragments) {
-    const { timestampMs, bytes } = latest;
+    const { timestampMs, bytes, isOmitted } = latest;
+    if (isOmitted) continue;
     try {
       // No other host shares the series lists of a scrape, and they overlap, so the host's dictionary is smaller and faster.
       if (beginsWithInstance(bytes)) {

@@ -57,8 +57,9 @@ export function latestEntry(
 ): [field: Buffer, value: Buffer] {
   const fragment = fragmentFromSamples(hostId, timestampMs, samples);
   putFragmentField(name, fragment);
-  const field = Buffer.from(`n${seriesLists.ofSeries(samples).id}${name.toString("latin1", 8)}`, "latin1");
-  return [field, Buffer.concat([name.subarray(0, 8), fragment.bytes])];
+  const instant = name.subarray(0, 8);
+  const start = Buffer.from(`n${seriesLists.ofSeries(samples).id}`, "latin1");
+  return [Buffer.concat([start, name.subarray(8), instant]), Buffer.concat([instant, fragment.bytes])];
 }
 
 export function instantBytes(timestampMs: number): Buffer {

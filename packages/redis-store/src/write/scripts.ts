@@ -25,7 +25,7 @@ return redis.status_reply('OK')
 /**
  * Lua prelude that maintains the newest fragment of each series list of a host (R19). That fragment is in one of two places:
  *
- * - In the host's hash. The field is `n` + series list id + fragment id, and the value is the timestamp and the bytes.
+ * - In the host's hash. The field is `n` + series list id + fragment id + timestamp, and the value is the timestamp and the bytes.
  * - In a bucket of an open block, where a latest pointer refers to it. The pointer is in the hash of the block's first bucket: its
  *   field is `t` + name, and its value is the fragment's field and bucket start. The host's hash refers to the pointer with the
  *   field `o` + series list id + name, whose value is the block start. A name is a pointer writer's six-byte id and a two-byte
@@ -61,7 +61,8 @@ local function drop_pointer(host, first, name)
   delete(first, { 't' .. string.sub(name, 9) }, 1, 1)
 end
 local function state(host, list, fragment, bytes)
-  redis.call('HSET', host, 'n' .. list .. string.sub(fragment, 9), string.sub(fragment, 1, 8) .. bytes)
+  local instant = string.sub(fragment, 1, 8)
+  redis.call('HSET', host, 'n' .. list .. string.sub(fragment, 9) .. instant, instant .. bytes)
 end
 local function bytes_at(bucket, field)
   local bytes = redis.call('HGET', bucket, field)

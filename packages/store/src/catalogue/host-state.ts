@@ -28,6 +28,10 @@ const attemptsMax = 3;
 const alwaysCountedMax = 256;
 const recountMs = 60_000;
 
+/** For each series number, when its last values are. {@link HostState.withoutEnded} resets the entries that it reads. */
+let marks = new Uint8Array(0);
+const mark = { before: 1, since: 2 } as const;
+
 /** The newest fragment of a host with one series list, and the numbers of its series. */
 export class HostSeriesList extends NewestFragment {
   /** The series numbers in the order of the fragment. Hosts that run the same program share the array. */
@@ -294,6 +298,17 @@ export class HostState {
       if (timestampMs >= startMs) stale.delete(number);
     });
     return stale;
+  }
+
+  /** Removes the series whose last value is known and before a timestamp from a list of numbers. O(series of the host). */
+  withoutEnded(numbers: readonly number[], startMs: number): readonly number[] {
+    if (numbers.length === 0 || this.#oldestMs >= startMs) return numbers;
+    if (marks.length < this.#table.bound) marks = new Uint8Array(2 * this.#table.bound);
+    for (const number of numbers) marks[number] = 0;
+    this.#visitTimestamps((number, timestampMs) => {
+      marks[number]! |= timestampMs < startMs ? mark.before : mark.since;
+    });
+    return numbers.filter((number) => marks[number] !== mark.before);
   }
 
   /**

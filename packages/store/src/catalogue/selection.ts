@@ -261,15 +261,13 @@ function seriesOf(
   included: BitSet | undefined,
   range: TimeRange | undefined,
 ): Series[] {
-  const stale = range === undefined ? undefined : host.lastSeenBefore(range.startMs);
-  const series: Series[] = [];
+  const selected: number[] = [];
   for (let i = 0; i < numbers.length; i++) {
     const number = numbers[i]!;
-    if (included !== undefined && !included.has(number)) continue;
-    if (stale?.has(number) === true || !host.series.hasNumber(number)) continue;
-    series.push(host.series.at(number));
+    if (included?.has(number) !== false && host.series.hasNumber(number)) selected.push(number);
   }
-  return series;
+  const unended = range === undefined ? selected : host.withoutEnded(selected, range.startMs);
+  return unended.map((number) => host.series.at(number));
 }
 
 function* hostsOf(catalogue: Catalogue, ids: readonly string[]): Generator<Candidate> {
