@@ -3,9 +3,10 @@ import { valueBits } from "./fold.ts";
 import type { Sample, Series, ValueBits } from "./sample.ts";
 import { tag } from "./tag.ts";
 
-const textEncoder = new TextEncoder();
 /** A scratch buffer that all calls share. */
 const writer = new ByteWriter();
+/** Holds the names and labels while an encoder sorts its series. An array for each string would cost more than all other work. */
+const texts = new ByteWriter();
 
 /** The value and flags of a sample. */
 export interface SampleValue extends ValueBits {
@@ -50,10 +51,11 @@ export function encodeSamples(samples: readonly Sample[]): Uint8Array {
 
 /** Encodes the samples of a fixed set of series for many timestamps. Names and labels are encoded only once. */
 export class SampleEncoder {
-  readonly #series: readonly EncodedSeries[];
+  readonly #series: readonly Pick<EncodedSeries, "place" | "before" | "after">[];
 
   /** @throws {RangeError} as {@link encodeSamples} does */
   constructor(series: readonly Series[]) {
+    texts.clear();
     const encoded = series.map(encodeSeries).sort(compareSeries);
     for (let i = 1; i < encoded.length; i++) {
       if (compareSeries(encoded[i - 1]!, encoded[i]!) !== 0) continue;
@@ -116,8 +118,8 @@ function encodeSeries(series: Series, place: number): EncodedSeries {
   assertWord("kind", series, kind);
   const labels = given.map((label) => ({
     text: label.name,
-    name: textEncoder.encode(label.name),
-    value: textEncoder.encode(label.value),
+    name: utf8Of(label.name),
+    value: utf8Of(label.value),
   }));
   labels.sort((a, b) => compareBytes(a.name, b.name));
   for (let i = 1; i < labels.length; i++) {
@@ -125,7 +127,7 @@ function encodeSeries(series: Series, place: number): EncodedSeries {
       throw new RangeError(`expected each label name once, got ${labels[i]!.text} twice`);
     }
   }
-  const name = textEncoder.encode(text);
+  const name = utf8Of(text);
   writer.clear();
   putText(tag.name, name);
   const before = writer.slice();
@@ -141,6 +143,13 @@ function encodeSeries(series: Series, place: number): EncodedSeries {
     writer.varint(kind);
   }
   return { place, name, labels, before, after: writer.slice() };
+}
+
+/** The result is valid until the next encoder is created. As `TextEncoder` does, it converts what a JavaScript caller may pass. */
+function utf8Of(text = ""): Uint8Array {
+  const start = texts.length;
+  texts.text(String(text));
+  return texts.bytes.subarray(start, texts.length);
 }
 
 function compareSeries(a: EncodedSeries, b: EncodedSeries): number {
