@@ -157,3 +157,16 @@ describe("a large host with ended series", () => {
     expect(await lastValuesOf(store)).toContain("ended_1=1");
   });
 });
+
+it("reads many selected series that are spread over short series lists", async () => {
+  const store = await open();
+  const namesOf = (list: number) => ["a", "b", "c"].map((name) => `${name}_${list}`);
+  const lists = Array.from({ length: 40 }, (_, list) => list);
+  await store.write(lists.flatMap((list) => [1, 2].map((age) => scrape(nowMs - age, namesOf(list), list))));
+  const found: string[] = [];
+  const matchers = [{ label: "__name__", type: "=~", value: "[ac]_.*" } as const];
+  for await (const { runs } of store.select({ matchers, range: { startMs: nowMs - 9, endMs: nowMs } }))
+    found.push(...runs.map(({ series, values }) => `${series.name}=${values.join()}`));
+  const expected = lists.flatMap((list) => [`a_${list}=${list},${list}`, `c_${list}=${list},${list}`]);
+  expect(found.sort()).toEqual(expected.sort());
+});

@@ -7,18 +7,19 @@ import { ask, bytesOf, textOf } from "./ask.ts";
 import { type HostRecord, type PointerPlace, readHostRecord, shortFieldBytes } from "./host-record.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 
-/** Returns the `n` and `o` fields of a host's hash. An `n` field that has no timestamp is followed by that of its fragment. KEYS: host. */
+/** Returns the `n` and `o` fields of a host's hash as one string, in which each `n` field ends with its timestamp. KEYS: host. */
 export const newestScript: Script = new Script(`
-local found = {}
-for _, field in ipairs(redis.call('HKEYS', KEYS[1])) do
-  local kind = string.sub(field, 1, 1)
-  if kind == 'n' and #field == ${shortFieldBytes} then
-    found[#found + 1] = field .. string.sub(redis.call('HGET', KEYS[1], field), 1, 8)
-  elseif kind == 'n' or kind == 'o' then
-    found[#found + 1] = field
+local fields, byte, n, o = redis.call('HKEYS', KEYS[1]), string.byte, string.byte('no', 1, 2)
+for i = 1, #fields do
+  local field = fields[i]
+  local kind = byte(field)
+  if kind == n then
+    if #field == ${shortFieldBytes} then fields[i] = field .. string.sub(redis.call('HGET', KEYS[1], field), 1, 8) end
+  elseif kind ~= o then
+    fields[i] = ''
   end
 end
-return found
+return table.concat(fields)
 `);
 
 /** As HGETALL, but some fields get an empty value. KEYS: host. ARGV: those fields. */
@@ -38,6 +39,8 @@ interface Snapshot {
   readonly pointers: readonly PointerPlace[];
   /** The fields that cannot change, and whose samples are in the host's dictionary. */
   readonly omittable: ReadonlySet<string>;
+  /** The last reply of {@link newestScript} that agreed with this snapshot. */
+  agreeing?: Uint8Array;
 }
 
 /**
@@ -125,7 +128,7 @@ export class NewestProbe {
       if (snapshot === undefined) return [];
       const { timestampsMs } = snapshot;
       const pointers = snapshot.pointers.filter(({ field }) => timestampsMs.get(shortOf(field))! < startMs);
-      return [{ hostId: host.hostId, timestampsMs, pointers }];
+      return [{ hostId: host.hostId, snapshot, pointers }];
     });
     const replies = await ask(
       servers,
@@ -142,26 +145,38 @@ export class NewestProbe {
         },
       })),
     );
-    const unchanged = known.filter(({ timestampsMs, pointers }, i) => {
-      const [entries, ...values] = replies[i]!;
-      const isKnown = (entry: Uint8Array): boolean => {
-        const timestampMs = timestampsMs.get(shortOf(entry));
-        return entry.length === shortFieldBytes
-          ? timestampMs !== undefined
-          : timestampMs === instantAt(entry, shortFieldBytes);
-      };
+    const unchanged = known.filter(({ snapshot, pointers }, i) => {
+      const [fields, ...values] = replies[i]!;
       const hasStayed = ({ field }: PointerPlace, at: number): boolean => {
         const value = values[at];
         return (
-          value instanceof Uint8Array && readPointer(value)?.timestampMs === timestampsMs.get(shortOf(field))
+          value instanceof Uint8Array &&
+          readPointer(value)?.timestampMs === snapshot.timestampsMs.get(shortOf(field))
         );
       };
-      const found = bytesOf(entries);
-      return found.length === timestampsMs.size && found.every(isKnown) && pointers.every(hasStayed);
+      return fields instanceof Uint8Array && agrees(snapshot, fields) && pointers.every(hasStayed);
     });
     const skipped = new Set(unchanged.map(({ hostId }) => hostId));
     return hosts.map(({ hostId }) => hostId).filter((hostId) => !skipped.has(hostId));
   }
+}
+
+/** Whether a reply of {@link newestScript} has exactly the fields and timestamps of a snapshot. */
+function agrees(snapshot: Snapshot, fields: Uint8Array): boolean {
+  const { timestampsMs, agreeing } = snapshot;
+  if (agreeing !== undefined && Buffer.compare(agreeing, fields) === 0) return true;
+  const text = textOf(fields)!;
+  let count = 0;
+  for (let at = 0; at < text.length; count++) {
+    const isPointer = text[at] === "o";
+    const timestampMs = timestampsMs.get(text.slice(at, at + shortFieldBytes));
+    at += shortFieldBytes;
+    if (isPointer ? timestampMs === undefined : timestampMs !== instantAt(fields, at)) return false;
+    if (!isPointer) at += 8;
+  }
+  if (count !== timestampsMs.size) return false;
+  snapshot.agreeing = new Uint8Array(fields);
+  return true;
 }
 
 function shortOf(field: Uint8Array): string {

@@ -32,6 +32,13 @@ export class SeriesListIndex {
     return this.#words.byteLength + this.#table.byteLength;
   }
 
+  /** Visits the series in the order of the list. */
+  visit(visitor: (high: number, low: number, place: number, kind: Kind) => void): void {
+    const words = this.#words;
+    for (let place = 0; place < this.length; place++)
+      visitor(words[3 * place]!, words[3 * place + 1]!, place, words[3 * place + 2] as Kind);
+  }
+
   find({ high, low }: SeriesId): { readonly place: number; readonly kind: Kind } | undefined {
     const words = this.#words;
     const table = this.#table;

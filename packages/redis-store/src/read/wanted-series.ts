@@ -44,6 +44,8 @@ export interface WantedSeries {
 const entryBytes = 256;
 /** The most series of one host whose pages are cached together. */
 const cachedSeriesMax = 64;
+/** A binary search among the selected series costs about this many lookups in the index of a list. */
+const searchCost = 4;
 
 /** The ids of a host's selected series, their indexes in order of id, and {@link WantedSeries.key}. */
 interface Identified {
@@ -111,10 +113,17 @@ export class SelectedSeries implements WantedSeries {
 
   #pick(seriesListId: string, index: SeriesListIndex): Picks {
     const picks: Picks["picks"][number][] = [];
-    for (const slot of this.slots) {
-      const found = index.find(slot);
-      if (found !== undefined) picks.push({ slot, place: found.place, kind: found.kind });
-    }
+    // A host with pods has thousands of short lists, and most of its selected series may have ended.
+    if (searchCost * index.length < this.slots.length)
+      index.visit((high, low, place, kind) => {
+        const slot = withId(this.sorted, high, low);
+        if (slot !== undefined) picks.push({ slot, place, kind });
+      });
+    else
+      for (const slot of this.slots) {
+        const found = index.find(slot);
+        if (found !== undefined) picks.push({ slot, place: found.place, kind: found.kind });
+      }
     // The catalogue and the list nearly always have the same order.
     if (picks.some(({ place }, i) => i > 0 && place < picks[i - 1]!.place))
       picks.sort((a, b) => a.place - b.place);
@@ -165,6 +174,18 @@ export class MatchingSeries implements WantedSeries {
     if (slot !== undefined) this.slots.push(slot);
     return slot;
   }
+}
+
+function withId(sorted: readonly Slot[], high: number, low: number): Slot | undefined {
+  for (let from = 0, to = sorted.length; from < to; ) {
+    const middle = (from + to) >>> 1;
+    const slot = sorted[middle]!;
+    const order = slot.high - high || slot.low - low;
+    if (order === 0) return slot;
+    if (order < 0) from = middle + 1;
+    else to = middle;
+  }
+  return undefined;
 }
 
 function emptySlot(series: Series, { high, low }: SeriesId): Slot {

@@ -73,10 +73,11 @@ end
 local function supersede(host, first, block, fragments, former, own)
   local newer, pointers = {}, {}
   for _, field in ipairs(redis.call('HKEYS', host)) do
-    local kind, list, name = string.sub(field, 1, 1), string.sub(field, 2, 9), string.sub(field, 2)
-    local fragment = (kind == 'n' or kind == 'o') and not own[field] and fragments[list]
-    if fragment then
-      local instant = instant_of(fragment)
+    local list = string.sub(field, 2, 9)
+    local fragment = fragments[list]
+    local kind = fragment and not own[field] and string.sub(field, 1, 1)
+    if kind == 'n' or kind == 'o' then
+      local instant, name = instant_of(fragment), string.sub(field, 2)
       local value = redis.call('HGET', host, field)
       if kind == 'n' and instant_of(value) < instant or kind == 'o' and tonumber(value) < block then
         redis.call('HDEL', host, field)
