@@ -64,6 +64,7 @@ interface Reply {
 
 /** VictoriaMetrics acknowledges samples a few seconds before queries can see them. */
 const settleMs = 5_000;
+const idle = { periodMs: 10_000, cpuSecondsMax: 1, periodsMax: 120 } as const;
 const tolerance = 1e-9;
 
 /** Loads both servers, and then measures the queries and the rules without a restart. */
@@ -87,6 +88,11 @@ export async function measure(
     const first = history.first - generation * Math.ceil((100 * scrapesPerHour) / run.churnPercent);
     samples += await sendToAll(urls, historyRequests(targets, { first, end: first + 1 }));
     endedSeries += endingIn(targets, first);
+  }
+  if (endedSeries > 0) {
+    // These pods ended long ago, so the work of packing their samples must not be charged to the present.
+    progress("waiting for background work");
+    await untilIdle(servers);
   }
   progress("loading the history");
   samples += await sendToAll(urls, historyRequests(targets, history));
@@ -143,6 +149,17 @@ export async function measure(
     );
   const rulesCpuSeconds = run.rules && both(bySide(evaluations), totalCpu);
   return { ...loaded, queries: costs, rulesCpuSeconds, peakBytes: peakBytes(), problems: [...problems] };
+}
+
+/** Waits until both servers have been nearly idle for one period. */
+async function untilIdle(servers: Pair<QueryServer>): Promise<void> {
+  const used = (): number => sumOf(servers[0], cpuSeconds) + sumOf(servers[1], cpuSeconds);
+  for (let period = 0; period < idle.periodsMax; period++) {
+    const before = used();
+    await delay(idle.periodMs);
+    if (used() - before < idle.cpuSecondsMax) return;
+  }
+  throw new Error(`the servers were still busy after ${(idle.periodsMax * idle.periodMs) / 60_000} minutes`);
 }
 
 /** Counts the series of a scrape that do not last for ever. */

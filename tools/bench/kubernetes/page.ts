@@ -21,7 +21,9 @@ node_exporters, kube-state-metrics, three API servers and the pods expose ${whol
 Both servers get the same ${whole(samples)} samples by remote write at the same time: ${run.hours} h of history in blocks, and then ${run.liveMinutes} min of single
 scrapes at full speed. They have their default limits and no cache of results, and mon's starter rules are off.`,
     ...(endedSeries > 0
-      ? [`Before that, each server gets one sample of ${whole(endedSeries)} series of pods that have ended.`]
+      ? [
+          `Before that, each server gets one sample of ${whole(endedSeries)} series of pods that have ended, and finishes its background work.`,
+        ]
       : []),
     markdownTable(["", "mon", peer, "ratio"], summaryOf(run, results)),
     ...(redisMemory === undefined
