@@ -28,6 +28,7 @@ usage: npm run bench -- kubernetes [options]
   --hours <n>            the history, and the range of the queries (default 3)
   --live-minutes <n>     the single scrapes that follow the history (default 8)
   --ended <n>            earlier generations of all pods, of which one scrape each is loaded first (default 0)
+  --wait                 waits for background work, at least a minute, after the history and after the single scrapes
   --store <kind>         where mon keeps the data: level, or redis on a server of its own (default level)
   --rounds <n>           times that each query is asked, of which the first is shown on its own (default 4)
   --peer <name>          victoria-metrics, or prometheus, with which the results are compared too (default victoria-metrics)
@@ -51,6 +52,7 @@ const options = {
   hours: { type: "string", default: "3" },
   "live-minutes": { type: "string", default: "8" },
   ended: { type: "string", default: "0" },
+  wait: { type: "boolean", default: false },
   store: { type: "string", default: "level" },
   rounds: { type: "string", default: "4" },
   peer: { type: "string", default: "victoria-metrics" },
@@ -78,6 +80,7 @@ async function main(): Promise<void> {
     hours: integerOption("hours", values.hours, 1),
     liveMinutes: integerOption("live-minutes", values["live-minutes"], 0),
     endedGenerations: integerOption("ended", values.ended, 0),
+    waits: values.wait,
     rounds: integerOption("rounds", values.rounds, 2),
     rules: readRules(),
     comparesResults: isPrometheus,
@@ -112,7 +115,7 @@ async function main(): Promise<void> {
       root,
       `docs/benchmarks/kubernetes${redis ? "-redis" : ""}${isPrometheus ? "-prometheus" : ""}.md`,
     ),
-    `# A Kubernetes cluster\n\nWritten by \`${command}\`.\n\n${page}\n`,
+    `# A Kubernetes cluster${redis ? " in Redis" : ""}\n\nWritten by \`${command}\`.\n\n${page}\n`,
   );
 }
 

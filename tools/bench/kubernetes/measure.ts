@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { cpuSeconds, memoryBytes } from "../cpu-time.ts";
+import { cpuSecondsUntilIdle } from "../idle.ts";
 import { percentile } from "../percentile.ts";
 import { differenceOf, valuesOfResponse } from "../queries/fleet/answers.ts";
 import { pathOf } from "../queries/fleet/questions.ts";
@@ -21,6 +22,8 @@ export interface Run extends Cluster {
   readonly liveMinutes: number;
   /** How often all pods were replaced before the history. Default 0. */
   readonly endedGenerations?: number;
+  /** Whether the history and the live scrapes each end only when the background work that they caused has. */
+  readonly waits?: boolean;
   /** At least 2. The first round is reported on its own. */
   readonly rounds: number;
   readonly rules: readonly Rule[] | undefined;
@@ -64,7 +67,6 @@ interface Reply {
 
 /** VictoriaMetrics acknowledges samples a few seconds before queries can see them. */
 const settleMs = 5_000;
-const idle = { periodMs: 10_000, cpuSecondsMax: 1, periodsMax: 120 } as const;
 const tolerance = 1e-9;
 
 /** Loads both servers, and then measures the queries and the rules without a restart. */
@@ -81,6 +83,11 @@ export async function measure(
   const history = { first: live.first - run.hours * scrapesPerHour, end: live.first };
   const targets = targetsOf(run);
   const urls = servers.map(urlOf);
+  const finishBackgroundWork = async (): Promise<void> => {
+    if (!run.waits) return;
+    progress("waiting for background work");
+    await cpuSecondsUntilIdle(servers.flatMap(({ pid, otherPids = [] }) => [pid, ...otherPids]));
+  };
   let samples = 0;
   let endedSeries = 0;
   for (let generation = run.endedGenerations ?? 0; generation > 0; generation--) {
@@ -89,13 +96,9 @@ export async function measure(
     samples += await sendToAll(urls, historyRequests(targets, { first, end: first + 1 }));
     endedSeries += endingIn(targets, first);
   }
-  if (endedSeries > 0) {
-    // These pods ended long ago, so the work of packing their samples must not be charged to the present.
-    progress("waiting for background work");
-    await untilIdle(servers);
-  }
   progress("loading the history");
   samples += await sendToAll(urls, historyRequests(targets, history));
+  await finishBackgroundWork();
   const historyCpuSeconds = usedCpu();
   progress("sending the live scrapes");
   samples += await sendToAll(urls, liveRequests(targets, live));
@@ -103,6 +106,7 @@ export async function measure(
     .flatMap(({ seriesIn }) => seriesIn({ first: end - 1, end }))
     .filter(({ lifetime }) => lifetime.end >= end).length;
   await delay(settleMs);
+  await finishBackgroundWork();
   const loaded = {
     liveSeries,
     endedSeries,
@@ -149,17 +153,6 @@ export async function measure(
     );
   const rulesCpuSeconds = run.rules && both(bySide(evaluations), totalCpu);
   return { ...loaded, queries: costs, rulesCpuSeconds, peakBytes: peakBytes(), problems: [...problems] };
-}
-
-/** Waits until both servers have been nearly idle for one period. */
-async function untilIdle(servers: Pair<QueryServer>): Promise<void> {
-  const used = (): number => sumOf(servers[0], cpuSeconds) + sumOf(servers[1], cpuSeconds);
-  for (let period = 0; period < idle.periodsMax; period++) {
-    const before = used();
-    await delay(idle.periodMs);
-    if (used() - before < idle.cpuSecondsMax) return;
-  }
-  throw new Error(`the servers were still busy after ${(idle.periodsMax * idle.periodMs) / 60_000} minutes`);
 }
 
 /** Counts the series of a scrape that do not last for ever. */

@@ -21,9 +21,7 @@ node_exporters, kube-state-metrics, three API servers and the pods expose ${whol
 Both servers get the same ${whole(samples)} samples by remote write at the same time: ${run.hours} h of history in blocks, and then ${run.liveMinutes} min of single
 scrapes at full speed. They have their default limits and no cache of results, and mon's starter rules are off.`,
     ...(endedSeries > 0
-      ? [
-          `Before that, each server gets one sample of ${whole(endedSeries)} series of pods that have ended, and finishes its background work.`,
-        ]
+      ? [`Before that, each server gets one sample of ${whole(endedSeries)} series of pods that have ended.`]
       : []),
     markdownTable(["", "mon", peer, "ratio"], summaryOf(run, results)),
     ...(redisMemory === undefined
@@ -31,7 +29,7 @@ scrapes at full speed. They have their default limits and no cache of results, a
       : [
           `The costs of mon include those of Redis, which holds ${whole(redisMemory.usedBytes / 2 ** 20)} MiB in the end, and held ${whole(redisMemory.peakBytes / 2 ** 20)} MiB at its peak.`,
         ]),
-    `The queries begin a few seconds after loading, without a restart or a wait for background work. The mean and the worst leave out
+    `${run.waits ? "The history and the single scrapes each include their background work, and the queries begin after it." : "The queries begin a few seconds after loading, without a restart or a wait for background work."} The mean and the worst leave out
 "${broadQueryName}". ${run.rules ? "Each rule expression is evaluated once, after the queries, and the last peak includes them." : "The rule expressions were not measured, because their file was missing."}`,
     "## Each query",
     `Each cell has the figures of mon and of ${peer}. Each of ${run.rounds} rounds asks both servers in turn. The rounds after the first give
