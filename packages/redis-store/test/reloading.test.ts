@@ -109,6 +109,20 @@ describe("a large host with ended series", () => {
     expect(values).toEqual(expect.arrayContaining(["a=2", "b=1", "ended_6=1", "ended_7=2"]));
   });
 
+  it("asks Redis whether they have resumed only if the host has the listed metric", async () => {
+    const store = await openWithHost();
+    await store.write([scrape(nowMs, ["ended_7"])]);
+    const changed = vi.spyOn(NewestProbe.prototype, "changed");
+    onTestFinished(() => changed.mockRestore());
+    const listed = async (value: string) => {
+      const matchers = [{ label: "__name__", type: "=", value } as const];
+      return (await store.metrics({ matchers, range: { startMs: nowMs - hourMs, endMs: nowMs } })).length;
+    };
+    expect(await listed("other")).toBe(0);
+    expect(changed).not.toHaveBeenCalled();
+    expect([await listed("ended_6"), await listed("ended_7")]).toEqual([0, 1]);
+  });
+
   it("notices when the same samples arrive again with a later timestamp", async () => {
     const store = await openWithHost();
     expect(await namesSince(store, nowMs - 5 * hourMs)).toHaveLength(2);

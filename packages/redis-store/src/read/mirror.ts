@@ -6,7 +6,7 @@ import {
   StoreError,
   type TimeRange,
 } from "@mon/store";
-import { Catalogue, type CatalogueOptions, type HostState } from "@mon/store/driver";
+import { Catalogue, type CatalogueOptions } from "@mon/store/driver";
 import { hostMemoryBytes, inTurns, StepBudget } from "@mon/store/internal";
 import { registryPartitions } from "../keys/key-space.ts";
 import { registryPartition } from "../keys/registry-partition.ts";
@@ -14,6 +14,7 @@ import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import { infoFrom } from "../servers/inspection.ts";
 import { slotOf } from "../servers/slot.ts";
 import { ask, bytesOf, numberOf, textOf } from "./ask.ts";
+import { doubtfulHosts, largeHostSeries } from "./doubtful-hosts.ts";
 import { type HostRecord, lastSeenOf } from "./host-record.ts";
 import { readHashes, withPointers } from "./latest-pointers.ts";
 import { NewestProbe } from "./newest-probe.ts";
@@ -34,10 +35,6 @@ const hostsPerPage = 512;
 const loadedPage = { series: 8_192, firstHosts: 8 } as const;
 /** The number of series that are added to the catalogue in one turn of the event loop, which takes a few milliseconds. */
 const seriesPerTurn = 512;
-/** A refresh searches this many series for selected ones that seem to have ended. It asks Redis about all further hosts. */
-const checkedSeriesMax = 262_144;
-/** For a host with more series, asking Redis what has changed is cheaper than searching the series or reading them again. */
-const largeHostSeries = 4_096;
 /** The maximum number of attempts to read a registry partition that changes during the read. */
 const attemptsMax = 4;
 /** Idle hosts may take this share of `hostBytesMax`, and are recalled only while all hosts together take less than the second share. */
@@ -517,27 +514,13 @@ export class Mirror {
    * and newest values that affect it.
    */
   async refreshFor(asked: SeriesSelector): Promise<SeriesSelector> {
-    const { matchers = [], range } = asked;
+    const { range } = asked;
     const hostIds = await this.#refreshHosts(asked);
     const selector = { ...asked, ...(hostIds && { hostIds }) };
     if (range === undefined) return selector;
     const { catalogue } = this;
-    // Regular expressions are left out, because this check does not yield.
-    const { matchesSeries } = compileMatchers(matchers.filter(({ type }) => type === "="));
-    const hasEndedMatch = (host: HostState): boolean =>
-      [...(host.lastSeenBefore(range.startMs) ?? [])].some((number) => matchesSeries(host.series.at(number)));
-    const doubtful: HostState[] = [];
-    let checked = 0;
     const inMemory = await this.#withoutEnded(hostIds ?? catalogue.hostIds(), range);
-    for (const host of catalogue.hostsOf(inMemory)) {
-      if (host === undefined) continue;
-      if (host.lastSeenMs < range.startMs) doubtful.push(host);
-      else if (host.outline().oldestMs < range.startMs) {
-        const { size } = host.series;
-        if (size <= largeHostSeries) checked += size;
-        if (size > largeHostSeries || checked > checkedSeriesMax || hasEndedMatch(host)) doubtful.push(host);
-      }
-    }
+    const doubtful = await doubtfulHosts(catalogue, inMemory, { ...asked, range });
     for (let begin = 0; begin < doubtful.length; begin += hostsPerPage) {
       const changed = await this.#probe.changed(doubtful.slice(begin, begin + hostsPerPage), range.startMs);
       await this.update(changed, true);
