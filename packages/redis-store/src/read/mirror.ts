@@ -483,7 +483,7 @@ export class Mirror {
       } else if (
         host !== undefined &&
         this.#versions.get(hostId) === record.version &&
-        this.#probe.completes(host, record)
+        this.#probe.hasOmittedValues(host, record)
       ) {
         const { size } = host.series;
         updateLatest(catalogue, host, record);

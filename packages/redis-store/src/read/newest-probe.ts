@@ -39,8 +39,8 @@ interface Snapshot {
   readonly pointers: readonly PointerPlace[];
   /** The fields that cannot change, and whose samples are in the host's dictionary. */
   readonly omittable: ReadonlySet<string>;
-  /** The last reply of {@link newestScript} that agreed with this snapshot. */
-  agreeing?: Uint8Array;
+  /** The last reply of {@link newestScript} that matched this snapshot. */
+  verifiedReply?: Uint8Array;
 }
 
 /**
@@ -57,10 +57,12 @@ export class NewestProbe {
 
   /** Records that a host's state has the values of a record. */
   remember(host: HostState, { latestFragments, pointers }: HostRecord): void {
-    const timestampsMs = new Map(pointers.map(({ field }) => [shortOf(field), Number.NEGATIVE_INFINITY]));
+    const timestampsMs = new Map(
+      pointers.map(({ field }) => [withoutTimestamp(field), Number.NEGATIVE_INFINITY]),
+    );
     const omittable = new Set<string>();
     for (const { field, timestampMs, bytes, isOmitted } of latestFragments) {
-      timestampsMs.set(shortOf(field), timestampMs);
+      timestampsMs.set(withoutTimestamp(field), timestampMs);
       if (isOmitted || (field.length > shortFieldBytes && beginsWithInstance(bytes)))
         omittable.add(textOf(field)!);
     }
@@ -73,7 +75,7 @@ export class NewestProbe {
   }
 
   /**
-   * Reads the hashes of hosts, without the fragments that their states already have. Check {@link completes} before using a record.
+   * Reads the hashes of hosts, without the fragments that their states already have. Check {@link hasOmittedValues} before using a record.
    *
    * @throws {StoreError} STORE_UNAVAILABLE
    */
@@ -109,7 +111,7 @@ export class NewestProbe {
   }
 
   /** Whether a host's state has all that a record omits. It may not if the host was loaded again during the read. */
-  completes(host: HostState, { latestFragments }: HostRecord): boolean {
+  hasOmittedValues(host: HostState, { latestFragments }: HostRecord): boolean {
     const omittable = this.#snapshots.get(host)?.omittable;
     return latestFragments.every(
       ({ field, isOmitted }) => !isOmitted || omittable?.has(textOf(field)!) === true,
@@ -127,7 +129,9 @@ export class NewestProbe {
       const snapshot = this.#snapshots.get(host);
       if (snapshot === undefined) return [];
       const { timestampsMs } = snapshot;
-      const pointers = snapshot.pointers.filter(({ field }) => timestampsMs.get(shortOf(field))! < startMs);
+      const pointers = snapshot.pointers.filter(
+        ({ field }) => timestampsMs.get(withoutTimestamp(field))! < startMs,
+      );
       return [{ hostId: host.hostId, snapshot, pointers }];
     });
     const replies = await ask(
@@ -151,10 +155,10 @@ export class NewestProbe {
         const value = values[at];
         return (
           value instanceof Uint8Array &&
-          readPointer(value)?.timestampMs === snapshot.timestampsMs.get(shortOf(field))
+          readPointer(value)?.timestampMs === snapshot.timestampsMs.get(withoutTimestamp(field))
         );
       };
-      return fields instanceof Uint8Array && agrees(snapshot, fields) && pointers.every(hasStayed);
+      return fields instanceof Uint8Array && matchesSnapshot(snapshot, fields) && pointers.every(hasStayed);
     });
     const skipped = new Set(unchanged.map(({ hostId }) => hostId));
     return hosts.map(({ hostId }) => hostId).filter((hostId) => !skipped.has(hostId));
@@ -162,9 +166,9 @@ export class NewestProbe {
 }
 
 /** Whether a reply of {@link newestScript} has exactly the fields and timestamps of a snapshot. */
-function agrees(snapshot: Snapshot, fields: Uint8Array): boolean {
-  const { timestampsMs, agreeing } = snapshot;
-  if (agreeing !== undefined && Buffer.compare(agreeing, fields) === 0) return true;
+function matchesSnapshot(snapshot: Snapshot, fields: Uint8Array): boolean {
+  const { timestampsMs, verifiedReply } = snapshot;
+  if (verifiedReply !== undefined && Buffer.compare(verifiedReply, fields) === 0) return true;
   const text = textOf(fields)!;
   let count = 0;
   for (let at = 0; at < text.length; count++) {
@@ -175,10 +179,10 @@ function agrees(snapshot: Snapshot, fields: Uint8Array): boolean {
     if (!isPointer) at += 8;
   }
   if (count !== timestampsMs.size) return false;
-  snapshot.agreeing = new Uint8Array(fields);
+  snapshot.verifiedReply = new Uint8Array(fields);
   return true;
 }
 
-function shortOf(field: Uint8Array): string {
+function withoutTimestamp(field: Uint8Array): string {
   return textOf(field.subarray(0, shortFieldBytes))!;
 }

@@ -28,7 +28,7 @@ const attemptsMax = 3;
 const alwaysCountedMax = 256;
 const recountMs = 60_000;
 
-/** For each series number, when its last values are. {@link HostState.withoutEnded} resets the entries that it reads. */
+/** For each series number, whether it has last values before and since a timestamp. {@link HostState.withoutEnded} resets the entries that it reads. */
 let marks = new Uint8Array(0);
 const mark = { before: 1, since: 2 } as const;
 
