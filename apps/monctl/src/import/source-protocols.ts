@@ -1,3 +1,4 @@
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
 import {
   MalformedInput,
   readChunkedResponse,
@@ -88,7 +89,7 @@ async function* namingErrors(
     // A server that fails after it has sent its status can only write the error into the body, which is then malformed.
     if (error instanceof MalformedInput)
       throw new SourceError(`${shownUrl(url)}: invalid response: ${error.message}`, 500);
-    if (error instanceof RangeError) throw new SourceError(`${shownUrl(url)}: ${error.message}`, 413);
+    if (isInvalidDocument(error)) throw new SourceError(`${shownUrl(url)}: ${error.message}`, 413);
     throw error;
   }
 }
@@ -136,7 +137,8 @@ async function* readRemotely(
   let bytes = 0;
   for await (const chunk of body) {
     bytes += chunk.length;
-    if (bytes > bytesMax) throw new RangeError(`expected a response of at most ${bytesMax} bytes, got more`);
+    if (bytes > bytesMax)
+      throw new InvalidInputError(`expected a response of at most ${bytesMax} bytes, got more`);
     chunks.push(chunk);
   }
   // Prometheus sends no content type with a stream that has no frames.

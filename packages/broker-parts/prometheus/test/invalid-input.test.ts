@@ -1,6 +1,8 @@
 import { Readable } from "node:stream";
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { expect, it } from "vitest";
 import { readExposition } from "../src/formats/exposition.ts";
+import { readSampledResponse } from "../src/formats/remote-read-client.ts";
 import { MalformedInput } from "../src/formats/series-samples.ts";
 import { atLine } from "../src/formats/text-lines.ts";
 
@@ -21,4 +23,10 @@ it.each([
 
 it("a programming error in a parser is not malformed input", () => {
   expect(() => atLine(1, () => new Array(-1))).toThrow(RangeError);
+});
+
+// After this error, `monctl import` asks for a shorter range.
+it("a response of remote read above the limit is invalid input", () => {
+  const threeBytesInSnappy = Buffer.from([3, 8, 1, 2, 3]);
+  expect(() => readSampledResponse(threeBytesInSnappy, 2)).toThrow(InvalidInputError);
 });

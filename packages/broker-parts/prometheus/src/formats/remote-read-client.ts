@@ -1,3 +1,4 @@
+import { InvalidInputError } from "@mon/base/internal-errors";
 import { decompress, decompressedSize } from "@mon/base/snappy";
 import { crc32c } from "@mon/leveldb-check";
 import type { HistogramSample } from "@mon/promql/histograms";
@@ -76,7 +77,8 @@ export function readSampledResponse(
   skipHistograms?: SkipHistograms,
 ): Iterable<SeriesSamples> {
   const size = snappy(() => decompressedSize(body));
-  if (size > bytesMax) throw new RangeError(`expected a response of at most ${bytesMax} bytes, got ${size}`);
+  if (size > bytesMax)
+    throw new InvalidInputError(`expected a response of at most ${bytesMax} bytes, got ${size}`);
   const response = new ProtoReader(snappy(() => decompress(body, Buffer.allocUnsafe(size))));
   const all = function* (): Generator<ProtoReader, void, void> {
     for (const result of messagesOf(response)) yield* messagesOf(result);
