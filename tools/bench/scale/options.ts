@@ -20,6 +20,7 @@ usage: npm run bench -- scale [options]
   --scrape-s <n>     their interval (default 2)
   --idle-s <n>       the time without load (default 15)
   --rounds <n>       rounds of each query, after as many for warming up; four times as many for short ones (default 16)
+  --runs <n>         repeats all numbers of brokers, and prints medians and ranges (default 1)
   --no-dead          does not kill a broker
   --program <file>   another build: its bin/mon-broker.cjs, or apps/broker/src/main.ts of a checkout (default: these sources)
   --set <key=value>  a setting of the brokers; may be repeated
@@ -44,6 +45,7 @@ const options = {
   "scrape-s": { type: "string" },
   "idle-s": { type: "string" },
   rounds: { type: "string" },
+  runs: { type: "string" },
   "no-dead": { type: "boolean", default: false },
   program: { type: "string" },
   set: { type: "string", multiple: true },
@@ -77,8 +79,8 @@ export function readOptions(args: readonly string[]): Options {
     rounds: size("rounds", 16),
   };
   const common = { sizes, script, settings: values.set ?? [] };
-  const runs = counts.map(
+  const round = counts.map(
     (brokers): Run => ({ ...common, brokers, killsBroker: brokers >= 3 && !values["no-dead"] }),
   );
-  return { ...values, runs };
+  return { ...values, runs: Array.from({ length: size("runs", 1) }, () => round).flat() };
 }

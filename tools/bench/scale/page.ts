@@ -1,27 +1,35 @@
-import { twoDigits, whole } from "../figures.ts";
+import { ranged, twoDigits, whole } from "../figures.ts";
 import { seriesPerHost } from "../queries/fleet/workload.ts";
+import { spread } from "../results.ts";
 import { markdownTable } from "../table.ts";
 import type { RunResult } from "./run.ts";
 
 /** Returns the results as Markdown. */
 export function renderScale(results: readonly RunResult[]): string {
+  const columns = Map.groupBy(results, ({ brokers }) => brokers);
+  const runs = results.length / columns.size;
   return [
     `Every number of brokers gets the same work, and result caches are off. Writes go to the brokers in turn, and all queries go to one of
-them. Figures are those of the busiest broker, unless a row says otherwise. Brackets hold the ratio to a standalone broker.`,
-    sectionOf(results),
+them. Figures are those of the busiest broker, unless a row says otherwise. A ratio compares it with a standalone broker in the same run.
+${runs > 1 ? `Figures and ratios are medians of ${runs} runs, and brackets hold the range of a ratio.` : "The figures are from one run."}`,
+    sectionOf(columns),
   ].join("\n\n");
 }
 
-function sectionOf(runs: readonly RunResult[]): string {
-  const { sizes, queries, history } = runs[0]!;
-  const standalone = runs.find(({ brokers }) => brokers === 1);
+/** @param columns - the runs of each number of brokers, in their order */
+function sectionOf(columns: ReadonlyMap<number, readonly RunResult[]>): string {
+  const allRuns = [...columns.values()];
+  const { sizes, queries, history } = allRuns[0]![0]!;
+  const standalone = columns.get(1);
   const row = (title: string, pick: (run: RunResult) => number | undefined, factor = 1): string[] => [
     title,
-    ...runs.map((run) => {
-      const value = pick(run);
-      if (value === undefined) return "";
-      const base = standalone && run !== standalone && pick(standalone);
-      return figure(value * factor) + (base ? ` [${twoDigits(value / base)}]` : "");
+    ...allRuns.map((runs) => {
+      const values = runs.flatMap((run) => pick(run) ?? []);
+      if (values.length === 0) return "";
+      const median = figure(spread(values).median * factor);
+      const bases = runs === standalone ? undefined : standalone?.map(pick);
+      if (!bases?.every(Boolean)) return median;
+      return `${median}, ratio ${ranged(spread(values.map((value, i) => value / bases[i]!)), twoDigits)}`;
     }),
   ];
   const rows = [
@@ -44,14 +52,14 @@ function sectionOf(runs: readonly RunResult[]): string {
     row("the same, all survivors together", ({ dead }) => dead?.queryMean.all, 1_000),
     row("one broker dead, live writes: CPU s", ({ dead }) => dead?.live.busiest),
     row("segments: MiB", ({ segmentsMB }) => segmentsMB),
-    ["failures", ...runs.map(({ failures }) => whole(failures))],
+    ["failures", ...allRuns.map((runs) => whole(runs.reduce((sum, { failures }) => sum + failures, 0)))],
   ];
   return `## Embedded stores
 
 ${whole(sizes.hosts)} hosts have ${whole(history.samples)} samples in ${sizes.hours} hours. Each then writes ${seriesPerHost} series every ${sizes.scrapeS} s for ${sizes.liveS} s.
 
 ${markdownTable(
-  ["brokers", ...runs.map(({ brokers }) => `${brokers}`)],
+  ["brokers", ...[...columns.keys()].map(String)],
   rows.filter((cells) => cells.slice(1).some(Boolean)),
 )}`;
 }
