@@ -28,7 +28,7 @@ examples:
   npm run bench -- busy --only mon,victoria-metrics --rules off --rounds 3 --keep /var/tmp/busy
   npm run bench -- busy --only redis,victoria-metrics --live-hosts 500 --hours 0 --phases fleet
 
-Needs Debian's victoria-metrics; Prometheus is set up. The temporary directory (TMPDIR) holds the data.`;
+Needs victoria-metrics on PATH; Prometheus is set up. The temporary directory (TMPDIR) holds the data.`;
 
 /** A server, and how it is run. */
 export interface Variant {

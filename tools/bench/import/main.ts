@@ -30,7 +30,7 @@ usage: npm run bench -- import [options]
   --write         also writes docs/benchmarks/import.md
   --help          shows this
 
-Needs Debian's victoria-metrics. The temporary directory (TMPDIR) holds the data.`;
+Needs victoria-metrics on PATH. The temporary directory (TMPDIR) holds the data.`;
 
 const options = {
   hosts: { type: "string", default: "200" },

@@ -28,7 +28,7 @@ usage: npm run bench -- long [options]
 
 example: npm run bench -- long --keep /var/tmp/long --reload month
 
-Needs Debian's victoria-metrics. Without --keep, the temporary directory (TMPDIR) holds the data, about 1 GB.`;
+Needs victoria-metrics on PATH. Without --keep, the temporary directory (TMPDIR) holds the data, about 1 GB.`;
 
 const options = {
   only: { type: "string", default: "month,year,day" },

@@ -35,7 +35,7 @@ usage: npm run bench -- queries [options]
 
 example: npm run bench -- queries --store redis --runs 3 --keep /var/tmp/fleet
 
-Needs Debian's victoria-metrics; Prometheus is set up. The temporary directory (TMPDIR) holds the data.`;
+Needs victoria-metrics on PATH; Prometheus is set up. The temporary directory (TMPDIR) holds the data.`;
 
 const options = {
   hosts: { type: "string", default: "200" },

@@ -81,19 +81,23 @@ export function renderFleet(run: FleetRun, results: readonly FleetResults[]): st
     `The very first query after a restart takes ${ratioText(first.runs.map((pairs) => ratioOf(pairs[0]!)))} times as long in ${mon}. It is sent as soon as ${mon} is ready, which takes`,
     `${monStart} ms from its TypeScript sources, against ${peerStart} ms for ${peer}.`,
     "",
-    ...(loaded === undefined ? [] : loadLines([mon, peer], loaded)),
+    ...(loaded === undefined
+      ? []
+      : loadLines(
+          [mon, peer],
+          results.map((result) => result.loaded!),
+        )),
     "The responses are compared with those of the PromQL engine on the generated samples, without a store. Relative to these,",
     `${agreement.join(", and ")}.`,
     peerNotes[peer],
   ].join("\n");
 }
 
-function loadLines(names: readonly string[], { costs, redisMemory }: LoadResults): string[] {
-  const row = (title: string, pick: (cost: LoadCost) => number): string[] => [
-    title,
-    ...costs.map(pick).map(whole),
-    ratioOf(costs.map(pick)).toFixed(1),
-  ];
+function loadLines(names: readonly string[], runs: readonly LoadResults[]): string[] {
+  const row = (title: string, pick: (cost: LoadCost) => number): string[] => {
+    const pairs = runs.map(({ costs }): Pair => costs.map(pick));
+    return [title, ...medianPair(pairs).map(whole), ratioText(pairs.map(ratioOf))];
+  };
   const table = markdownTable(
     ["loading, until merging has ended", ...names, "ratio"],
     [
@@ -102,8 +106,10 @@ function loadLines(names: readonly string[], { costs, redisMemory }: LoadResults
       row("disk MiB", (cost) => cost.diskBytes / MiB),
     ],
   );
-  if (redisMemory === undefined) return [table, ""];
-  const { usedBytes, peakBytes } = redisMemory;
+  const memories = runs.flatMap(({ redisMemory }) => redisMemory ?? []);
+  if (memories.length === 0) return [table, ""];
+  const usedBytes = spread(memories.map((memory) => memory.usedBytes)).median;
+  const peakBytes = spread(memories.map((memory) => memory.peakBytes)).median;
   return [
     table,
     "",
