@@ -27,16 +27,19 @@ describe("the health of a cluster", () => {
     const ids = ["a", "b"];
     await using cluster = await BrokerCluster.start(ids);
     await cluster.settled(ids);
-    const ratios = async () => {
-      const { availability, clusterAvailability } = await cluster.broker("b").admin.status({});
+    const ratios = async (id: string) => {
+      const { availability, clusterAvailability } = await cluster.broker(id).admin.status({});
       return { own: availability!.hourPercent, all: clusterAvailability!.hourPercent };
     };
+    // If the first broker is not ready at its first check, the cluster begins with a second of downtime.
+    const atStart = (await ratios("a")).all;
     await cluster.broker("b").stop();
     await cluster.restart("b");
     await cluster.settled(ids);
+    expect((await ratios("a")).all).toBeGreaterThanOrEqual(atStart);
     const before = await vi.waitFor(async () => {
-      const { own, all } = await ratios();
-      expect(100 - all).toBeLessThan((100 - own) / 10);
+      const { own, all } = await ratios("b");
+      expect((await ratios("a")).all - all).toBeLessThan((100 - own) / 10);
       return all;
     }, waiting);
     const restarted = cluster.broker("b");
@@ -44,7 +47,7 @@ describe("the health of a cluster", () => {
     await Promise.all(ids.map((id) => cluster.broker(id).stop()));
     await Promise.all(ids.map((id) => cluster.restart(id)));
     await cluster.settled(ids);
-    expect((await ratios()).all).toBeLessThan(before);
+    expect((await ratios("b")).all).toBeLessThan(before);
     for (const { stdout } of [restarted, ...cluster.brokers.values()])
       expect(stdout).not.toContain("is not a member");
   });
