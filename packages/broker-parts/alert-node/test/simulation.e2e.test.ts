@@ -42,3 +42,15 @@ it("resolves an alert that a cut-off broker has repeated, although it is pending
   }).run();
   expect(violationsOf(history)).toEqual([]);
 });
+
+it("waits for a backlog again if all brokers restart during that wait, and then notifies (P17)", async () => {
+  const history = await new Simulation(setups["a pair with embedded stores"], {
+    faults: [
+      { kind: "total crash", broker: 0, seconds: 74, calmSeconds: 34 },
+      { kind: "rolling restart", broker: 0, seconds: 0, calmSeconds: 5 },
+    ],
+    levels: [[150], [150], [40, 50, 150]],
+    lateness: [9, 44, 38],
+  }).run();
+  expect(violationsOf(history)).toEqual([]);
+});

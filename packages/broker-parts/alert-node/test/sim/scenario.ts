@@ -12,6 +12,8 @@ export type Setup = (typeof setups)[keyof typeof setups];
 
 export const intervalMs = 5_000;
 export const repeatMs = 60_000;
+/** How much earlier than the oracle a cluster may send, because its group intervals begin at other times. */
+export const leadMs = 10_000;
 export const hosts: readonly string[] = ["h0", "h1", "h2"];
 
 /** The ranges are shorter than the outages, so that a rule gives a wrong result if it is evaluated without the newest samples. */

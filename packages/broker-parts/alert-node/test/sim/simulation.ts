@@ -2,7 +2,16 @@ import { fingerprintOf } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import { vi } from "vitest";
 import { startMs } from "../support/start-time.ts";
-import { type Fault, hosts, intervalMs, rules, type Scenario, type Setup, setups } from "./scenario.ts";
+import {
+  type Fault,
+  hosts,
+  intervalMs,
+  leadMs,
+  rules,
+  type Scenario,
+  type Setup,
+  setups,
+} from "./scenario.ts";
 import { type Message, SimulatedCluster } from "./simulated-cluster.ts";
 
 /** What happened in one run. Times are those of the simulated clock. */
@@ -61,13 +70,11 @@ export class Simulation {
       await this.#pass(fault.calmSeconds);
     }
     await this.#pass(110);
+    const [endMs, messages] = [Date.now(), [...this.#cluster.messages]];
+    // The oracle may send the cluster's last messages later.
+    await this.#pass(leadMs / 1_000);
     for (const cluster of both) for (const id of cluster.setup.brokers) cluster.kill(id);
-    return {
-      ...this.#seconds,
-      messages: this.#cluster.messages,
-      oracle: this.#oracle.messages,
-      endMs: Date.now(),
-    };
+    return { ...this.#seconds, messages, oracle: this.#oracle.messages, endMs };
   }
 
   async #inject({ kind, broker, seconds }: Fault): Promise<void> {
@@ -99,9 +106,15 @@ export class Simulation {
     }
   }
 
+  /** A broker that starts during the wait for a backlog begins that wait again. */
+  async #start(nodeId: string): Promise<void> {
+    if (Date.now() < this.#outage.heldUntilMs) this.#outage.heldUntilMs = Date.now() + waitMsMax;
+    await this.#cluster.start(nodeId);
+  }
+
   async #restart(nodeId: string, seconds: number): Promise<void> {
     await Promise.all([this.#cluster.stop(nodeId), this.#pass(3 + seconds)]);
-    await this.#cluster.start(nodeId);
+    await this.#start(nodeId);
     this.#hasLostMemory ||= this.#cluster.setup.brokers.length === 1;
     await this.#pass(3);
   }
@@ -111,7 +124,7 @@ export class Simulation {
     this.#hasLostMemory ||= nodeIds.length === this.#cluster.setup.brokers.length;
     for (const id of nodeIds) this.#cluster.kill(id);
     await this.#pass(seconds);
-    for (const id of nodeIds) await this.#cluster.start(id);
+    for (const id of nodeIds) await this.#start(id);
   }
 
   async #cutOff(nodeId: string, seconds: number): Promise<void> {

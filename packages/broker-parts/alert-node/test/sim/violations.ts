@@ -1,12 +1,10 @@
 import { startMs } from "../support/start-time.ts";
-import { intervalMs, repeatMs } from "./scenario.ts";
+import { intervalMs, leadMs, repeatMs } from "./scenario.ts";
 import type { Message } from "./simulated-cluster.ts";
 import type { History } from "./simulation.ts";
 
 /** The bound of P17: 10 s to notice a death, 15 s for a sender's turn, and three intervals. */
 const boundMs = 25_000 + 3 * intervalMs;
-/** How much earlier than the oracle a cluster may send, because its group intervals begin at other times. */
-const leadMs = 10_000;
 
 /** Compares what the receiver got with what the oracle sent. Returns a sentence for each difference that P17 does not allow. */
 export function violationsOf(history: History): string[] {
