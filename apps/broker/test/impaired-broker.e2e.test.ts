@@ -41,6 +41,10 @@ describe.runIf(process.env.MON_TEST === "full" && FaultyDisks.isPossible())(
       await inbox.fires("MonStoreUnavailable");
       expect(await broker.isReady()).toBe(false);
       expect(await textOf(broker, "/readyz")).toContain("the disk has not completed a write");
+      // fetch accepts gzip, which normally needs the pool too.
+      expect(await textOf(broker, "/metrics")).toContain("mon_store_available 0");
+      expect(await textOf(broker, "/api/v1/alerts")).toContain("MonStoreUnavailable");
+      expect(await textOf(broker, "/api/v1/rules")).toContain("MonStoreUnavailable");
       await disks.repair("a");
       await inbox.ends("MonStoreUnavailable");
     });
@@ -144,5 +148,6 @@ describe.runIf(process.env.MON_TEST === "full" && FaultyDisks.isPossible())(
 );
 
 async function textOf({ httpUrl }: BrokerProcess, path: string): Promise<string> {
-  return await (await fetch(httpUrl + path)).text();
+  // A request that is in flight when the thread pool fills gets no response.
+  return await (await fetch(httpUrl + path, { signal: AbortSignal.timeout(20_000) })).text();
 }

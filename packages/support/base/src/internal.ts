@@ -5,6 +5,7 @@
  */
 
 export { connectHttp2, type Http2Connection } from "./node/connect-http2.ts";
+export { isPoolBlocked } from "./node/is-pool-blocked.ts";
 export { latestWithin } from "./node/latest-within.ts";
 export { makeDirectory } from "./node/make-directory.ts";
 export { nextBackgroundTurn, nextQueryTurn, registerQuery } from "./node/query-turns.ts";

@@ -1,10 +1,9 @@
 /** File reads run in libuv's thread pool, which a hung disk fills. An alert about that disk must still be sent. */
-import { access, readFileSync, statSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
+import { isPoolBlocked } from "@mon/base/internal";
 
 const waitMs = 1_000;
-/** A trivial job that is waiting in the pool. */
-let poolCheck: Promise<boolean> | undefined;
 
 /** Reads a small file. While the pool is blocked, it reads a regular file on the main thread. */
 export function readSmallFile(path: string): Promise<Buffer> {
@@ -20,16 +19,4 @@ function withFallback<T>(usual: Promise<T>, fallback: () => Promise<T>): Promise
     }, waitMs);
     usual.finally(() => clearTimeout(timer)).then(resolve, reject);
   });
-}
-
-function isPoolBlocked(): Promise<boolean> {
-  poolCheck ??= new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(true), waitMs);
-    access("/", () => {
-      clearTimeout(timer);
-      poolCheck = undefined;
-      resolve(false);
-    });
-  });
-  return poolCheck;
 }

@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createSecureServer } from "node:https";
 import { Server as NetServer, type Socket } from "node:net";
 import { finished } from "node:stream/promises";
+import { isPoolBlocked } from "@mon/base/internal";
 import { type AccessRefusal, audiences } from "@mon/cluster";
 import {
   answerClientErrors,
@@ -13,8 +14,10 @@ import {
   type Routes,
   routeOf,
 } from "@mon/rpc";
+import { acceptsGzip } from "@mon/rpc/internal";
 import type { Logger } from "@mon/runtime";
 import { alignedInterval } from "@mon/runtime/internal";
+import { isWrite } from "../rejections/failed-writes.ts";
 import { attemptOf, operationOf } from "../rejections/write-attempt.ts";
 import {
   ConnectionLimiter,
@@ -204,6 +207,12 @@ export class HttpServer {
     this.#heads.addRequest(request, response);
     this.#pendingResponses.add(response);
     try {
+      // Responses are compressed in the thread pool, but a broker with a hung disk must still show its metrics and alerts.
+      // Writes have short responses, and must not wait for the check.
+      if (acceptsGzip(request) && !isWrite(attemptOf(request))) {
+        if (await isPoolBlocked()) delete request.headers["accept-encoding"];
+        if (response.destroyed) return;
+      }
       await this.#respond(request, response);
     } finally {
       this.#pendingResponses.delete(response);

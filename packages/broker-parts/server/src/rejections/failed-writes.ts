@@ -21,6 +21,11 @@ const protocols: ReadonlyMap<string, string> = new Map([
   ["mon.v1.ImportService/ImportSeries", "import"],
 ]);
 
+/** Whether senders need an operation to deliver samples. */
+export function isWrite({ operation = "" }: Attempt): boolean {
+  return protocols.has(operation);
+}
+
 const accessCauses: Readonly<Record<AccessRefusal["code"], string>> = {
   UNAUTHENTICATED: "unauthenticated",
   // This code follows many invalid tokens.
