@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { SeededRandom } from "@mon/raft/testing";
 import { PlainRedisStore, type RedisLayout, RedisStore } from "@mon/redis-store";
+import { StoreError } from "@mon/store";
 import { type RedisDeployment, serversOf } from "../../harness/redis/deployment.ts";
 import { BrokerStore } from "./broker-store.ts";
 import { admin, type FaultContext } from "./fault-context.ts";
@@ -152,10 +153,19 @@ async function underLoad<Store extends ReportedStore>(
     await workload.stop();
   }
   const loadSeconds = (performance.now() - loadMs) / 1_000;
-  const verdict = await examine(open, ledger).catch((error: unknown) => {
-    unfinished ??= `the store cannot be read: ${String(error)}`;
-    return { lost: [], doubled: [], verified: 0 };
-  });
+  const verdict = await examine(open, ledger)
+    .catch(async (error: unknown) => {
+      // Sentinels close the connections of each server that they reconfigure, which may go on after writes have resumed.
+      const isUnavailable = error instanceof StoreError && error.code === "STORE_UNAVAILABLE";
+      if (deployment.kind !== "sentinel" || !isUnavailable) throw error;
+      log(`reading the store again: ${error.message}`);
+      await delay(calmMs);
+      return await examine(open, ledger);
+    })
+    .catch((error: unknown) => {
+      unfinished ??= `the store cannot be read: ${String(error)}`;
+      return { lost: [], doubled: [], verified: 0 };
+    });
   const { damage } = await store.stats().catch(() => ({ damage: [] as string[] }));
   if (!mayEmpty) for (const text of damage) alarm(`the store says: ${text}`);
   const { counts } = workload;
