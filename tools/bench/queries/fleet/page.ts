@@ -98,15 +98,15 @@ function loadLines(names: readonly string[], runs: readonly LoadResults[]): stri
     const pairs = runs.map(({ costs }): Pair => costs.map(pick));
     return [title, ...medianPair(pairs).map(whole), ratioText(pairs.map(ratioOf))];
   };
+  const memories = runs.flatMap(({ redisMemory }) => redisMemory ?? []);
   const table = markdownTable(
     ["loading, until merging has ended", ...names, "ratio"],
     [
       row("CPU seconds", (cost) => cost.cpuSeconds),
       row("peak resident MiB", (cost) => cost.residentBytesMax / MiB),
-      row("disk MiB", (cost) => cost.diskBytes / MiB),
+      ...(memories.length === 0 ? [row("disk MiB", (cost) => cost.diskBytes / MiB)] : []),
     ],
   );
-  const memories = runs.flatMap(({ redisMemory }) => redisMemory ?? []);
   if (memories.length === 0) return [table, ""];
   const usedBytes = spread(memories.map((memory) => memory.usedBytes)).median;
   const peakBytes = spread(memories.map((memory) => memory.peakBytes)).median;
