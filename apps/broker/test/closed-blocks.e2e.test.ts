@@ -12,6 +12,11 @@ const minuteMs = 60_000;
 it("a cluster adds up each sample once, however its brokers have flushed their copies, and remembers results", async () => {
   await using cluster = await BrokerCluster.start(ids);
   await cluster.settled(ids);
+  // Each broker must get copies, but the others store them for one that has just joined.
+  await vi.waitFor(async () => {
+    const response = await fetch(`${cluster.broker("a").httpUrl}/readyz`);
+    expect(await response.text()).not.toContain("stores nothing");
+  }, waiting);
   const endMs = Math.floor(Date.now() / minuteMs) * minuteMs - 120 * minuteMs;
   const push = (atMs: readonly number[], value: (index: number) => number): Promise<void> =>
     vi.waitFor(async () => {
