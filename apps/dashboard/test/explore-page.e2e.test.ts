@@ -219,6 +219,27 @@ it("ranks the hosts of the incident after a drag over a chart, and says when not
   await page.getByText("Nothing changed noticeably").waitFor();
 });
 
+it("keeps a selector that is typed before the view of changes is first painted", async () => {
+  const page = await site.open("#/");
+  await page.getByRole("navigation").getByRole("link", { name: "Explore" }).waitFor();
+  await page.evaluate(() => {
+    const observer = new MutationObserver(() => {
+      const field = document.querySelector<HTMLInputElement>(".changes-toolbar input:not([type=radio])");
+      if (field === null) return;
+      observer.disconnect();
+      field.value = "region=us";
+      field.dispatchEvent(new Event("input", { bubbles: true }));
+    });
+    observer.observe(document.body, { childList: true, subtree: true });
+    location.hash = "#/changes";
+  });
+  await page
+    .getByText(/series changed, in|Nothing changed noticeably/)
+    .first()
+    .waitFor();
+  expect(await page.getByLabel("Series selector").inputValue()).toBe("region=us");
+});
+
 it("shows what changed with an alert within three actions", async () => {
   const nowMs = Date.now();
   const reports = Array.from({ length: 80 }, (_, index) => ({

@@ -1,7 +1,7 @@
 import { Code } from "@connectrpc/connect";
 import { ChangeService } from "@mon/proto";
 import type { VNode } from "preact";
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useQuery } from "../api/use-query.ts";
 import { useClient } from "../api/use-rpc.ts";
 import { useMessages } from "../i18n/language.ts";
@@ -33,7 +33,8 @@ export function ChangesView(): VNode {
   const selector = params.get("match") ?? "";
   const grouping = params.get("group") === "metric" ? "metric" : "host";
   const [draft, setDraft] = useState(selector);
-  useEffect(() => setDraft(selector), [selector]);
+  // An ordinary effect runs after the first paint, and would erase what was typed until then.
+  useLayoutEffect(() => setDraft(selector), [selector]);
 
   const load = (signal: AbortSignal) => {
     const { startMs, endMs } = examined.interval();
