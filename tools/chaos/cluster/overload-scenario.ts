@@ -8,8 +8,10 @@ const quota = { runMs: 25, restMs: 25 } as const;
 /** Rules begin to run a minute after the start, and would lower the capacity after it was measured. */
 const rulesRunAfterMs = 70_000;
 const warmUpMs = 8_000;
-/** This many requests in flight to each broker give the most throughput. */
-const saturatingRequests = 16;
+/** Requests in flight to each broker. Throttling adds latency, so a faster processor needs more of them to be saturated. */
+const saturatingRequests = [16, 32, 64, 128];
+/** The brokers are saturated when doubling the requests in flight raises their throughput by less than this factor. */
+const gainMin = 1.1;
 const capacityMs = 14_000;
 const overloadMs = 30_000;
 const storedShareMin = 0.7;
@@ -46,8 +48,7 @@ async function overload(
   writes: BulkWrites,
 ): Promise<void> {
   const report = (isViolation: boolean, text: string): void => (isViolation ? alarm : log)(text);
-  const saturated = await writes.saturate(saturatingRequests * members.length, capacityMs);
-  const capacity = (1_000 * withOutcome(saturated, "stored").length) / capacityMs;
+  const capacity = await measureCapacity(writes, members.length);
   // A follower that misses a heartbeat only polls the others. An election raises the term.
   const termOf = (nodeId: string): number =>
     Number([...brokers.logOf(nodeId).matchAll(/"term":(\d+)/g)].at(-1)?.[1]);
@@ -83,6 +84,18 @@ async function overload(
     for (const text of disturbances)
       if (brokers.logOf(nodeId).includes(text, logLengths[i])) alarm(`${nodeId} logged ${text}`);
   }
+}
+
+/** Returns the most requests per second that the brokers store. */
+async function measureCapacity(writes: BulkWrites, brokers: number): Promise<number> {
+  let capacity = 0;
+  for (const requests of saturatingRequests) {
+    const results = await writes.saturate(requests * brokers, capacityMs);
+    const perSecond = (1_000 * withOutcome(results, "stored").length) / capacityMs;
+    if (perSecond < gainMin * capacity) return Math.max(capacity, perSecond);
+    capacity = perSecond;
+  }
+  return capacity;
 }
 
 /** Returns the time until a period began in which all requests were stored, or undefined if none did in time. */

@@ -120,7 +120,8 @@ with the delays of 30 % packet loss; or with a link that works in one direction.
 loss, no write or query through another broker may fail. Their p99 may be twice that with the same broker dead, plus 250 ms.
 
 In \`overload\`, each broker runs for a quarter of the time, and senders offer twice the measured capacity for 30 s. The brokers must store 70 %
-of that capacity, refuse the rest quickly, exclude no member, keep their leader, and recover within 30 s.
+of that capacity, refuse the rest quickly, exclude no member, keep their leader, and recover within 30 s. The capacity is measured by doubling
+the requests in flight until the throughput stops rising. Other work on the machine distorts the comparison.
 
 \`tools/test/cluster-chaos.e2e.test.ts\` checks that the run finds one lost report in 100,000 (\`--plant\`).
 `;
