@@ -48,19 +48,21 @@ export function openChunkStore(directory: string, deps: Partial<LevelStoreDeps> 
 
 /**
  * Copies the files of an open store, to simulate a kill or power cut. The store may write meanwhile, so the high-water marks
- * are copied first: they must not be ahead of the rest. A copy that overlaps a merge is repeated.
+ * are copied first: they must not be ahead of the rest. A copy that overlaps a merge, or a compaction of LevelDB, is repeated.
  */
 export async function copyOf(directory: string): Promise<string> {
   for (;;) {
-    const before = await segmentSizes(directory);
+    const before = await fileSet(directory);
     const copying = copyFiles(directory);
     await copying.catch(() => {});
-    if ((await segmentSizes(directory)) === before) return await copying;
+    if ((await fileSet(directory)) === before) return await copying;
   }
 }
 
-async function segmentSizes(directory: string): Promise<string> {
-  return JSON.stringify((await filesOf(directory)).filter(({ name }) => name.endsWith(".seg")));
+/** Describes the files that merges and compactions add, fill or remove. LevelDB's logs may grow during a copy. */
+async function fileSet(directory: string): Promise<string> {
+  const files = (await filesOf(directory)).filter(({ name }) => /\.(seg|ldb|log)$|MANIFEST/.test(name));
+  return files.map(({ name, bytes }) => (name.endsWith(".log") ? name : `${name} ${bytes}`)).join();
 }
 
 async function copyFiles(directory: string): Promise<string> {
