@@ -98,18 +98,24 @@ it("carries a cluster through snapshots, a member that missed many, and a restar
   }
 });
 
-/** Fills a lone member's storage with two snapshots, at least, and stops it. */
+/**
+ * Fills a lone member's storage with three snapshots and ten further entries, and stops it. Each snapshot is awaited, because a node that
+ * stops during one leaves the older ones in place.
+ */
 async function filled(directory: string, sizes: Sizes): Promise<number[]> {
   const { fsm, node } = await startMember("a", directory, new MemoryNetwork(clock), sizes, ["a"]);
   await node.read(() => undefined);
-  for (let n = 0; n < 100; n++) await node.propose(Buffer.from(String(n)));
+  for (let n = 1; n <= 100; n++) {
+    await node.propose(Buffer.from(String(n)));
+    if (n % 30 === 0) await node.snapshot();
+  }
   await node.stop();
   return fsm.list;
 }
 
 it("starts from the snapshot before when the newest is damaged, and the log has the rest", async () => {
   const directory = await temporaryDirectory();
-  const sizes = { snapshotEveryEntries: 30, trailingEntries: 30 };
+  const sizes = { snapshotEveryEntries: 0, trailingEntries: 30 };
   const expected = await filled(directory, sizes);
   const files = await filesOf(directory, /\.snapshot$/);
   expect(files).toHaveLength(2);
@@ -121,7 +127,7 @@ it("starts from the snapshot before when the newest is damaged, and the log has 
 });
 
 it("refuses to start when the newest is damaged or gone, and the log does not reach back to another", async () => {
-  const sizes = { snapshotEveryEntries: 30, trailingEntries: 0 };
+  const sizes = { snapshotEveryEntries: 0, trailingEntries: 0 };
   for (const code of ["RAFT_SNAPSHOT_CORRUPT", "RAFT_SNAPSHOT_MISSING"]) {
     const directory = await temporaryDirectory();
     await filled(directory, sizes);
