@@ -108,6 +108,7 @@ async function compareWithModel(retiring: LevelStoreOptions | undefined, numRuns
       fc.nat(8),
       async (drawn, stepsInFormat2) => {
         let steps = 0;
+        let trimmedMs: number | undefined;
         const deps = {
           directoryFormat: () => (steps < stepsInFormat2 ? 2 : 3),
           ...(retiring && { now: () => t0 + 1_000 * hourMs, options: retiring }),
@@ -137,6 +138,7 @@ async function compareWithModel(retiring: LevelStoreOptions | undefined, numRuns
               // A resumed series counts twice until the next flush.
               if (retiring) await store.pack(t0 + 1_000 * hourMs);
               expect(await store.trim(beforeMs)).toEqual(await model.trim(beforeMs));
+              trimmedMs = beforeMs;
               break;
             }
             case "delete":
@@ -144,6 +146,9 @@ async function compareWithModel(retiring: LevelStoreOptions | undefined, numRuns
               steps = Math.max(steps, stepsInFormat2);
               await store.deleteSamples(next.deletion);
               await model.deleteSamples(next.deletion);
+              // A series may be left with an expired last value. It ends at the next trim, or earlier if it retires.
+              if (retiring && trimmedMs !== undefined)
+                for (const one of [store, model]) await one.trim(trimmedMs);
               break;
             case "pack":
               await store.pack(t0 + 1_000 * hourMs);

@@ -517,6 +517,7 @@ export interface MetricStore extends AsyncDisposable {
    * Deletes the samples that were written before the call. Samples that are written after it has resolved are kept, whatever their
    * timestamps. The last value of a series becomes its newest remaining sample, and a series without samples is removed. A series
    * that remains may keep the kind of a deleted sample. The space may be freed only by a later {@link MetricStore.pack}.
+   * A series whose remaining samples are all older than the cutoff of the last trim may be removed before the next trim.
    *
    * @throws {StoreError} STORE_MATCHER_INVALID, and then nothing is deleted; STORE_UNAVAILABLE, and then some of it may be: call it again
    */
