@@ -93,6 +93,10 @@ function growthOf(values: readonly number[]): number {
   return Math.max(0, middle(values.slice(-quarter)) - middle(values.slice(0, quarter)));
 }
 
+async function openFiles(): Promise<number> {
+  return (await readdir("/proc/self/fd")).length;
+}
+
 it.runIf(process.env.MON_TEST === "full" && process.platform === "linux")(
   "10,000 rounds of checks that fail in all ways, 800 scripts among them, leave nothing behind",
   async () => {
@@ -130,9 +134,11 @@ it.runIf(process.env.MON_TEST === "full" && process.platform === "linux")(
       const { heapUsed, external } = process.memoryUsage();
       memory.push(heapUsed + external);
       handles.push(process.getActiveResourcesInfo().length);
-      files.push((await readdir("/proc/self/fd")).length);
+      files.push(await openFiles());
     }
-    expect([growthOf(handles), growthOf(files), await processesWith(folder)]).toEqual([0, 0, []]);
+    // A sample may include sockets that are still closing, so the last one is repeated until it is as low as any before.
+    await expect.poll(openFiles).toBeLessThanOrEqual(Math.min(...files));
+    expect([growthOf(handles), await processesWith(folder)]).toEqual([0, []]);
     expect(growthOf(memory)).toBeLessThan(growthMax);
   },
 );
