@@ -54,3 +54,18 @@ it("waits for a backlog again if all brokers restart during that wait, and then 
   }).run();
   expect(violationsOf(history)).toEqual([]);
 });
+
+it("sends the end of an alert that began to fire just before the only broker crashed (P14)", async () => {
+  const history = await new Simulation(setups["one broker"], {
+    faults: [
+      { kind: "crash", broker: 0, seconds: 46, calmSeconds: 141 },
+      { kind: "crash", broker: 0, seconds: 66, calmSeconds: 52 },
+      { kind: "crash", broker: 0, seconds: 12, calmSeconds: 20 },
+    ],
+    levels: [[48], [14, 25, 91, 89], [147, 93, 90]],
+    lateness: [71, 30, 51],
+  }).run();
+  const messages = history.messages.filter(({ alert }) => alert === "HighForLong instance=h1");
+  expect(messages.map(({ isFiring }) => isFiring)).toEqual([false]);
+  expect(violationsOf(history)).toEqual([]);
+});

@@ -35,13 +35,16 @@ function* missedStates({ messages, oracle, held, partial, split, endMs }: Histor
 }
 
 /** Nothing fires or resolves unless it did at the oracle, and only a partition or a death causes duplicates. */
-function* wrongMessages({ messages, oracle, held, partial, split }: History): Generator<string> {
+function* wrongMessages({ messages, oracle, held, partial, split, blank }: History): Generator<string> {
   for (const [i, { atMs, alert, isFiring, sender }] of messages.entries()) {
     const last = messages[i - 1];
     const fromMs = atMs - boundMs;
     const at = `${isFiring ? "firing" : "resolved"} at ${secondOf(atMs)}`;
-    if (last === undefined && !isFiring) yield `only ${at}`;
-    else if (last !== undefined && alert === "Acknowledged") yield `${at} despite the acknowledgement`;
+    if (last === undefined && !isFiring) {
+      // If all brokers die while an alert fires, none knows whether it was notified, so its end is sent.
+      const isInDoubt = split.some((ms) => ms < atMs && blank.includes(ms) && stateAt(oracle, ms));
+      if (!isInDoubt) yield `only ${at}`;
+    } else if (last !== undefined && alert === "Acknowledged") yield `${at} despite the acknowledgement`;
     else if (last?.isFiring === isFiring) {
       const isRepeat = isFiring && atMs - last.atMs >= repeatMs;
       const isNewOccurrence = hadState(oracle, !isFiring, last.atMs - boundMs, atMs + leadMs);
