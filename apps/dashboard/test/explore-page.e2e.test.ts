@@ -219,7 +219,7 @@ it("ranks the hosts of the incident after a drag over a chart, and says when not
   await page.getByText("Nothing changed noticeably").waitFor();
 });
 
-it("keeps a selector that is typed before the view of changes is first painted", async () => {
+it("keeps a selector that is typed before the page is first painted", async () => {
   const page = await site.open("#/");
   await page.getByRole("navigation").getByRole("link", { name: "Explore" }).waitFor();
   await page.evaluate(() => {

@@ -93,7 +93,7 @@ function growthOf(values: readonly number[]): number {
   return Math.max(0, middle(values.slice(-quarter)) - middle(values.slice(0, quarter)));
 }
 
-async function openFiles(): Promise<number> {
+async function countOpenFiles(): Promise<number> {
   return (await readdir("/proc/self/fd")).length;
 }
 
@@ -134,10 +134,10 @@ it.runIf(process.env.MON_TEST === "full" && process.platform === "linux")(
       const { heapUsed, external } = process.memoryUsage();
       memory.push(heapUsed + external);
       handles.push(process.getActiveResourcesInfo().length);
-      files.push(await openFiles());
+      files.push(await countOpenFiles());
     }
     // A sample may include sockets that are still closing, so the last one is repeated until it is as low as any before.
-    await expect.poll(openFiles).toBeLessThanOrEqual(Math.min(...files));
+    await expect.poll(countOpenFiles).toBeLessThanOrEqual(Math.min(...files));
     expect([growthOf(handles), await processesWith(folder)]).toEqual([0, []]);
     expect(growthOf(memory)).toBeLessThan(growthMax);
   },

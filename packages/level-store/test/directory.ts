@@ -52,15 +52,15 @@ export function openChunkStore(directory: string, deps: Partial<LevelStoreDeps> 
  */
 export async function copyOf(directory: string): Promise<string> {
   for (;;) {
-    const before = await fileSet(directory);
+    const before = await describeDataFiles(directory);
     const copying = copyFiles(directory);
     await copying.catch(() => {});
-    if ((await fileSet(directory)) === before) return await copying;
+    if ((await describeDataFiles(directory)) === before) return await copying;
   }
 }
 
 /** Describes the files that merges and compactions add, fill or remove. LevelDB's logs may grow during a copy. */
-async function fileSet(directory: string): Promise<string> {
+async function describeDataFiles(directory: string): Promise<string> {
   const files = (await filesOf(directory)).filter(({ name }) => /\.(seg|ldb|log)$|MANIFEST/.test(name));
   return files.map(({ name, bytes }) => (name.endsWith(".log") ? name : `${name} ${bytes}`)).join();
 }

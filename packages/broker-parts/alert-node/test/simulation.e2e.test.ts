@@ -55,7 +55,7 @@ it("waits for a backlog again if all brokers restart during that wait, and then 
   expect(violationsOf(history)).toEqual([]);
 });
 
-it("sends the end of an alert that began to fire just before the only broker crashed (P14)", async () => {
+it("sends a resolved notification for an alert that began to fire just before the only broker crashed (P14)", async () => {
   const history = await new Simulation(setups["one broker"], {
     faults: [
       { kind: "crash", broker: 0, seconds: 46, calmSeconds: 141 },

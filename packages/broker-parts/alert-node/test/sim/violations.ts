@@ -41,7 +41,7 @@ function* wrongMessages({ messages, oracle, held, partial, split, blank }: Histo
     const fromMs = atMs - boundMs;
     const at = `${isFiring ? "firing" : "resolved"} at ${secondOf(atMs)}`;
     if (last === undefined && !isFiring) {
-      // If all brokers die while an alert fires, none knows whether it was notified, so its end is sent.
+      // If all brokers die while an alert fires, none knows whether it was notified, so the resolved notification is sent.
       const isInDoubt = split.some((ms) => ms < atMs && blank.includes(ms) && stateAt(oracle, ms));
       if (!isInDoubt) yield `only ${at}`;
     } else if (last !== undefined && alert === "Acknowledged") yield `${at} despite the acknowledgement`;
