@@ -88,6 +88,7 @@ it.each([
 it.each([
   [[1, 1, 1, 1, 1], "firing", 0],
   [[1, 1, 0, 1, 1], "pending", 3],
+  [[1, 0, 0, 1, 1], "pending", 3],
 ])("if only the ends of %j are evaluated, the alert is %s since step %d", async (values, state, step) => {
   measure(values);
   await takeOver(evaluatorOf("1m"), 0);
@@ -121,4 +122,12 @@ it("restores the end of an alert that only the notification log knows to be open
   expect(await takeOver(evaluatorOf("0s"), 2)).toEqual([]);
   faults.openSinceMs = 0;
   expect(await takeOver(evaluatorOf("0s"), 3)).toMatchObject([{ state: "resolved", activeAtMs: 0 }]);
+});
+
+it("counts a pause towards `for` although the end of the last occurrence is still to be sent", async () => {
+  measure([1, 1, 1, 0, 1, 1, 1]);
+  const first = evaluatorOf("30s");
+  for (const step of [0, 1, 2, 3]) await first.evaluate(step * stepMs);
+  faults = { openSinceMs: 0, pausedAtMs: 3 * stepMs };
+  expect(await takeOver(evaluatorOf("30s"), 6)).toMatchObject([{ state: "firing", activeAtMs: 4 * stepMs }]);
 });

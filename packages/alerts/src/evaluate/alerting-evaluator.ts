@@ -220,7 +220,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
       const found = keysOf(asContinued(this.rule, result.findings, this.alerts));
       const activeAtMs = Math.min(missedMs + stepMs, atMs);
       this.#replace((alert) =>
-        alert.state === "pending" && alert.activeAtMs < missedMs && !found.has(alert.labels.key)
+        alert.state === "pending" && alert.activeAtMs <= missedMs && !found.has(alert.labels.key)
           ? { ...alert, activeAtMs }
           : alert,
       );
@@ -235,7 +235,10 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     const startsMs = new Map<string, number>();
     const pausedAtMs = this.deps.pausedAtMs?.();
     if (pausedAtMs === undefined || isStarterRule(this.rule)) return startsMs;
-    const known = new Map(this.alerts.map(({ labels, resolvedAtMs = atMs }) => [labels.key, resolvedAtMs]));
+    // A restored resolved alert carries the time of the restore, but it had ended by the last evaluation.
+    const endOf = ({ resolvedAtMs, unconfirmed }: Alert): number =>
+      resolvedAtMs !== undefined && unconfirmed === "restored" ? this.#evaluatedAtMs : (resolvedAtMs ?? atMs);
+    const known = new Map(this.alerts.map((alert) => [alert.labels.key, endOf(alert)]));
     const steps = Math.min(pauseQueriesMax, Math.ceil(this.rule.forMs / intervalMs));
     let keys = [...keysOf(findings)];
     for (let step = 1; step <= steps; step++) {
