@@ -42,14 +42,13 @@ const clock: Clock = {
 };
 /** How long heartbeats take to reveal a failure. */
 const detectionMs = 1_500;
-const config = configOf({
+const settings = {
   starterRules: false,
   everyMs: intervalMs,
   groupBy: ["alertname", "instance"],
   groupWaitMs: "2s",
-  groupIntervalMs: "5s",
   repeatIntervalMs: repeatMs,
-});
+};
 
 /** Real {@link AlertNode}s with a simulated network, store and Raft log. Their receiver is their log. */
 export class SimulatedCluster {
@@ -65,10 +64,12 @@ export class SimulatedCluster {
   readonly #running = new Map<string, BrokerProcess>();
   /** For each broker, when samples could last be stored through it, and its recent downtime with the time at which that ended. */
   readonly #availability = new Map<string, { storedAtMs: number; downtimeMs: number; endedAtMs: number }>();
+  readonly #groupIntervalMs: number;
   #writes = 0;
 
-  constructor(setup: Setup) {
+  constructor(setup: Setup, groupIntervalMs: number) {
     this.setup = setup;
+    this.#groupIntervalMs = groupIntervalMs;
   }
 
   /** Returns the brokers that would store a sample that is sent to this one. There are none if it is refused. */
@@ -101,7 +102,7 @@ export class SimulatedCluster {
     const isAlive = (): boolean => this.#running.get(nodeId)?.node === node;
     const node: AlertNode = new AlertNode({
       ...this.#storageOf(nodeId, isAlive),
-      config: { ...config, nodeId },
+      config: { ...configOf({ ...settings, groupIntervalMs: this.#groupIntervalMs }), nodeId },
       cluster: this.#clusterOf(nodeId),
       file: undefined,
       // By default queries yield according to the real time that they have used.

@@ -27,6 +27,8 @@ export interface History {
   readonly split: readonly number[];
   /** The seconds from the end of the last process until rules were evaluated again. */
   readonly blank: readonly number[];
+  /** The seconds in which the last process ended. */
+  readonly ended: readonly number[];
   readonly endMs: number;
 }
 
@@ -37,9 +39,11 @@ const waitMsMax = 30_000 + 4 * intervalMs;
 export class Simulation {
   readonly #scenario: Scenario;
   readonly #cluster: SimulatedCluster;
-  readonly #oracle = new SimulatedCluster(setups["one broker"]);
-  readonly #seconds: Record<"blank" | "held" | "partial" | "split", number[]> = {
+  /** Its group interval is shorter, so that it also sends a state that lasts for only one evaluation. */
+  readonly #oracle = new SimulatedCluster(setups["one broker"], intervalMs - 2_000);
+  readonly #seconds: Record<"blank" | "ended" | "held" | "partial" | "split", number[]> = {
     blank: [],
+    ended: [],
     held: [],
     partial: [],
     split: [],
@@ -50,7 +54,7 @@ export class Simulation {
 
   constructor(setup: Setup, scenario: Scenario) {
     this.#scenario = scenario;
-    this.#cluster = new SimulatedCluster(setup);
+    this.#cluster = new SimulatedCluster(setup, intervalMs);
   }
 
   async run(): Promise<History> {
@@ -113,6 +117,7 @@ export class Simulation {
   }
 
   async #restart(nodeId: string, seconds: number): Promise<void> {
+    if (this.#cluster.setup.brokers.length === 1) this.#seconds.ended.push(Date.now());
     await Promise.all([this.#cluster.stop(nodeId), this.#pass(3 + seconds)]);
     await this.#start(nodeId);
     this.#hasLostMemory ||= this.#cluster.setup.brokers.length === 1;
@@ -121,7 +126,10 @@ export class Simulation {
 
   async #crash(nodeIds: readonly string[], seconds: number): Promise<void> {
     this.#seconds.split.push(Date.now());
-    this.#hasLostMemory ||= nodeIds.length === this.#cluster.setup.brokers.length;
+    if (nodeIds.length === this.#cluster.setup.brokers.length) {
+      this.#seconds.ended.push(Date.now());
+      this.#hasLostMemory = true;
+    }
     for (const id of nodeIds) this.#cluster.kill(id);
     await this.#pass(seconds);
     for (const id of nodeIds) await this.#start(id);

@@ -5,6 +5,8 @@ import type { History } from "./simulation.ts";
 
 /** The bound of P17: 10 s to notice a death, 15 s for a sender's turn, and three intervals. */
 const boundMs = 25_000 + 3 * intervalMs;
+/** How long the other brokers need to learn of a notification. */
+const exchangeMs = 2_000;
 
 /** Compares what the receiver got with what the oracle sent. Returns a sentence for each difference that P17 does not allow. */
 export function violationsOf(history: History): string[] {
@@ -35,31 +37,31 @@ function* missedStates({ messages, oracle, held, partial, split, endMs }: Histor
 }
 
 /** Nothing fires or resolves unless it did at the oracle, and only a partition or a death causes duplicates. */
-function* wrongMessages({ messages, oracle, held, partial, split, blank }: History): Generator<string> {
+function* wrongMessages({ messages, oracle, held, partial, split, ended }: History): Generator<string> {
   for (const [i, { atMs, alert, isFiring, sender }] of messages.entries()) {
     const last = messages[i - 1];
     const fromMs = atMs - boundMs;
     const at = `${isFiring ? "firing" : "resolved"} at ${secondOf(atMs)}`;
     if (last === undefined && !isFiring) {
-      // If all brokers die while an alert fires, none knows whether it was notified, so the resolved notification is sent.
-      const isInDoubt = split.some((ms) => ms < atMs && blank.includes(ms) && stateAt(oracle, ms));
+      // If all brokers stop while an alert fires, none knows whether it was notified, so the resolved notification is sent.
+      const isInDoubt = ended.some((ms) => ms < atMs && hadState(oracle, true, ms - boundMs, ms + leadMs));
       if (!isInDoubt) yield `only ${at}`;
     } else if (last !== undefined && alert === "Acknowledged") yield `${at} despite the acknowledgement`;
     else if (last?.isFiring === isFiring) {
       const isRepeat = isFiring && atMs - last.atMs >= repeatMs;
       const isNewOccurrence = hadState(oracle, !isFiring, last.atMs - boundMs, atMs + leadMs);
-      if (!isRepeat && !isNewOccurrence && !overlaps(split, last.atMs - 2_000, atMs))
+      if (!isRepeat && !isNewOccurrence && !overlaps(split, last.atMs - exchangeMs, atMs))
         yield `${at} is a duplicate`;
     } else if (!hadState(oracle, isFiring, fromMs, atMs + leadMs)) {
       // A broker that is cut off or held sends the states from before that time.
-      const frozenMs = startOfRun([...split, ...held], atMs);
+      const starts = startsOfRun([...split, ...held], atMs);
       const isFrozen =
         (sender !== last?.sender || overlaps(held, fromMs, atMs)) &&
-        hadState(oracle, isFiring, frozenMs - boundMs, frozenMs + leadMs);
+        starts.some((ms) => hadState(oracle, isFiring, ms - boundMs, ms + leadMs));
       const isCutOffRepeat =
         sender !== last?.sender &&
         overlaps(split, fromMs, atMs) &&
-        hadState(messages, true, frozenMs, atMs - 1);
+        hadState(messages, true, starts[0]! - exchangeMs, atMs - 1);
       if (!isFiring || !(isFrozen || isCutOffRepeat || overlaps(partial, fromMs, atMs)))
         yield `${at} is false`;
     }
@@ -88,11 +90,14 @@ function overlaps(times: readonly number[], fromMs: number, toMs: number): boole
   return times.some((ms) => ms >= fromMs && ms <= toMs);
 }
 
-/** Returns the start of the consecutive seconds that end at a time. Gaps that are too short for an evaluation do not count. */
-function startOfRun(seconds: readonly number[], endMs: number): number {
+/**
+ * Returns the start of the consecutive seconds that end at a time, and then the end of each short gap between them. Rules may or
+ * may not have been evaluated in such a gap.
+ */
+function startsOfRun(seconds: readonly number[], endMs: number): number[] {
   let fromMs = endMs;
   while (overlaps(seconds, fromMs - 2 * intervalMs, fromMs - 1)) fromMs -= 1_000;
-  return fromMs;
+  return [fromMs, ...seconds.filter((ms) => ms > fromMs && ms <= endMs && !seconds.includes(ms - 1_000))];
 }
 
 function traceOf(messages: readonly Message[]): string {
