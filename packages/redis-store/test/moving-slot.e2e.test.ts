@@ -119,7 +119,7 @@ test("a host is written to, packed and cleaned while its slot moves: each report
   const writing = (async () => {
     while (isMoving) {
       // A block has some sixty reports, each in a bucket of its own or in one that others have begun.
-      nowMs = Math.min(nowMs + 55_000, Date.now());
+      nowMs = Math.max(nowMs + 1, Math.min(nowMs + 55_000, Date.now()));
       const one = report(hostId, nowMs, `series-${acknowledged.length % 3}`);
       for (;;) {
         const [fate] = await store.write([one]);
