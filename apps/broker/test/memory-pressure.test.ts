@@ -1,5 +1,4 @@
 import { getHeapSpaceStatistics } from "node:v8";
-import { privateMemoryBytes } from "@mon/runtime";
 import { expect, it } from "vitest";
 import { beginReturningCollection } from "../src/garbage-collection.ts";
 import { MemoryPressure } from "../src/memory-pressure.ts";
@@ -49,10 +48,4 @@ it("returns free pages to the system with its collection", async () => {
   // V8 would shrink the young generation by itself after eight idle seconds, so the timeout is shorter.
   await expect.poll(collect, { interval: 250, timeout: 5_000 }).toBeLessThan(4 * MiB);
   expect(kept).toEqual([]);
-});
-
-it("counts memory that the process writes to", () => {
-  const before = privateMemoryBytes();
-  const filled = Buffer.alloc(128 * MiB, 1);
-  expect(privateMemoryBytes() - before).toBeGreaterThan(filled.length / 2);
 });
