@@ -1,6 +1,6 @@
 import { Labels } from "@mon/promql";
 import { beforeEach, expect, it } from "vitest";
-import { type Alert, GroupEvaluator, MemoryRuleStore, parseRuleFile } from "../src/index.ts";
+import { type Alert, GroupEvaluator, MemoryRuleStore, parseRuleFile, RemovedRules } from "../src/index.ts";
 
 const stepMs = 15_000;
 let store: MemoryRuleStore;
@@ -122,6 +122,31 @@ it("restores the end of an alert that only the notification log knows to be open
   expect(await takeOver(evaluatorOf("0s"), 2)).toEqual([]);
   faults.openSinceMs = 0;
   expect(await takeOver(evaluatorOf("0s"), 3)).toMatchObject([{ state: "resolved", activeAtMs: 0 }]);
+});
+
+/** Stores an alert that is active from step 1, and that receivers were notified of at step 3. */
+async function notifiedEvaluator(): Promise<GroupEvaluator> {
+  const evaluator = evaluatorOf("30s");
+  for (const step of [1, 2, 3]) await evaluator.evaluate(step * stepMs);
+  evaluator.notified(evaluator.alerts[0]!, 3 * stepMs);
+  await evaluator.evaluate(4 * stepMs);
+  faults.openSinceMs = stepMs;
+  return evaluator;
+}
+
+it("restores the start of an alert whose resolved notification is still to be sent", async () => {
+  measure([0, 1, 1, 1, 1, 0]);
+  await (await notifiedEvaluator()).evaluate(5 * stepMs);
+  expect(await takeOver(evaluatorOf("30s"), 6)).toMatchObject([{ state: "resolved", activeAtMs: stepMs }]);
+});
+
+it("restores the start of an alert whose rule was removed while no process ran", async () => {
+  measure([0, 1]);
+  await notifiedEvaluator();
+  const removed = new RemovedRules({ store, rules: () => [], openSinceMs: () => faults.openSinceMs });
+  await removed.collect({ afterMs: 0, untilMs: 5 * stepMs }, 6 * stepMs);
+  await removed.evaluate(6 * stepMs);
+  expect(removed.alerts).toMatchObject([{ state: "resolved", activeAtMs: stepMs }]);
 });
 
 it("counts a pause towards `for` although the end of the last occurrence is still to be sent", async () => {

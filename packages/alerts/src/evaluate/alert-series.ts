@@ -54,7 +54,7 @@ interface Parts {
   readonly labels: Labels;
   writtenAtMs: number;
   state?: "firing" | "pending";
-  activeAtMs?: number;
+  activeAtMs?: number | undefined;
   endedAtMs?: number;
   keptSinceMs?: number;
   notifiedAtMs?: number;
@@ -80,11 +80,13 @@ export async function readAlerts(
     { label: "alertname", type: "=", value: name },
   ] as const;
   const found = await readParts(store, { matchers, afterMs, untilMs, lastOnly: true });
-  // The `notified` series is missing if only some receivers were told, or if the alert ended soon after its group had moved.
   for (const parts of found) {
     if (parts.state !== undefined || parts.endedAtMs === undefined) continue;
     const sinceMs = openSinceMs?.(parts.labels);
-    if (sinceMs !== undefined && sinceMs < parts.endedAtMs) parts.notifiedAtMs ??= sinceMs;
+    if (sinceMs === undefined || sinceMs >= parts.endedAtMs) continue;
+    parts.activeAtMs = sinceMs;
+    // The `notified` series is missing if only some receivers were told, or if the alert ended soon after its group had moved.
+    parts.notifiedAtMs ??= sinceMs;
   }
   const alerts = found.flatMap((parts): StoredAlert[] => {
     const { labels, state, activeAtMs, keptSinceMs, notifiedAtMs, writtenAtMs } = parts;
@@ -114,19 +116,23 @@ export async function readNotifiedAlerts(
   store: Pick<RuleStore, "select">,
   afterMs: number,
   untilMs: number,
+  openSinceMs?: (labels: Labels) => number | undefined,
 ): Promise<StoredAlert[]> {
   const matchers = [{ label: "__name__", type: "=", value: alertSeries.notified }] as const;
   const found = await readParts(store, { matchers, afterMs, untilMs, lastOnly: true });
-  return found.map((parts) => ({ alert: notifiedAlert(parts), writtenAtMs: parts.writtenAtMs }));
+  return found.map((parts) => ({
+    alert: notifiedAlert({ ...parts, activeAtMs: openSinceMs?.(parts.labels) }),
+    writtenAtMs: parts.writtenAtMs,
+  }));
 }
 
-/** Builds a firing alert for which only the notification time is known. */
-function notifiedAlert({ labels, notifiedAtMs = 0 }: Parts): Alert {
+/** Builds a firing alert whose state series are missing. If its start is unknown, the time of its notification stands for it. */
+function notifiedAlert({ labels, notifiedAtMs = 0, activeAtMs = notifiedAtMs }: Parts): Alert {
   return {
     ...unknown,
     labels,
     state: "firing",
-    activeAtMs: notifiedAtMs,
+    activeAtMs,
     firedAtMs: notifiedAtMs,
     keepFiringSinceMs: undefined,
     resolvedAtMs: undefined,

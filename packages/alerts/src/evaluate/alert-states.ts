@@ -42,6 +42,11 @@ export class AlertStates {
     return [...this.#alerts.values()];
   }
 
+  /** The recently resolved alerts that are pending again, and are therefore not in {@link alerts}. */
+  get superseded(): readonly Alert[] {
+    return [...this.#superseded.values()];
+  }
+
   /** Replaces all alerts with restored or inherited ones. */
   restore(alerts: readonly Alert[]): void {
     for (const alert of alerts) this.#keepPrevious(alert);
@@ -80,8 +85,9 @@ export class AlertStates {
     }
     for (const [key, ended] of this.#superseded) {
       const current = this.#alerts.get(key);
-      if (current === undefined && atMs - ended.resolvedAtMs! <= resolvedKeptMs) this.#alerts.set(key, ended);
-      if (current?.state !== "pending") this.#superseded.delete(key);
+      const isRecent = atMs - ended.resolvedAtMs! <= resolvedKeptMs;
+      if (current === undefined && isRecent) this.#alerts.set(key, ended);
+      if (current?.state !== "pending" || !isRecent) this.#superseded.delete(key);
     }
     this.#evictResolved(atMs);
   }
@@ -107,8 +113,8 @@ export class AlertStates {
   #keepPrevious({ labels: { key }, state, activeAtMs }: Alert): void {
     const known = state === "pending" ? this.#alerts.get(key) : undefined;
     if (known === undefined || known.state === "pending") return;
-    // An alert that still fires here was resolved by another process.
-    const ended = asResolved(known, known.resolvedAtMs ?? activeAtMs);
+    // An alert that still fires here was resolved by another process, and a restored one carries the time of the restore.
+    const ended = asResolved(known, Math.min(known.resolvedAtMs ?? activeAtMs, activeAtMs));
     this.#superseded.set(key, { ...ended, unconfirmed: undefined });
   }
 

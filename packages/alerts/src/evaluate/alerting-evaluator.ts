@@ -12,6 +12,7 @@ import {
   type RestoreTimes,
   RuleEvaluator,
   type RuleEvaluatorDeps,
+  type RuleStatus,
   withLabels,
 } from "./rule-evaluator.ts";
 import { canProduce } from "./rule-identity.ts";
@@ -67,6 +68,11 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     this.#states = new AlertStates(rule, ({ labels }) => deps.lacksSamples?.(rule, labels) ?? false);
     this.#labels = rule.labels.map(([name, text]) => [name, new AlertTemplate(text)]);
     this.#annotations = rule.annotations.map(([name, text]) => [name, new AlertTemplate(text)]);
+  }
+
+  override get status(): RuleStatus {
+    const { superseded } = this.#states;
+    return superseded.length === 0 ? super.status : { ...super.status, superseded };
   }
 
   override adopt(alerts: readonly Alert[]): void {

@@ -13,6 +13,8 @@ export interface RemovedRulesDeps {
   readonly store: Pick<RuleStore, "select" | "write">;
   /** Returns all currently configured rules, including those that other processes evaluate. */
   readonly rules: () => readonly Rule[];
+  /** Returns the `activeAtMs` of an alert that some receiver believes to be firing. Default: the time of its notification is used. */
+  readonly openSinceMs?: ((labels: Labels) => number | undefined) | undefined;
 }
 
 /**
@@ -48,7 +50,8 @@ export class RemovedRules {
    */
   async collect(range: { afterMs: number; untilMs: number }, atMs: number): Promise<void> {
     const known = new Set(this.alerts.map(({ labels }) => labels.key));
-    const stored = await readNotifiedAlerts(this.#deps.store, range.afterMs, atMs);
+    const { store, openSinceMs } = this.#deps;
+    const stored = await readNotifiedAlerts(store, range.afterMs, atMs, openSinceMs);
     const alerts = stored
       .filter(({ alert, writtenAtMs }) => writtenAtMs <= range.untilMs && !known.has(alert.labels.key))
       .map(({ alert }) => alert);

@@ -56,6 +56,8 @@ export interface RuleStatus {
   readonly durationMs: number;
   /** The alerts of an alerting rule. Empty for a recording rule. */
   readonly alerts: readonly Alert[];
+  /** The recently resolved occurrences of the pending alerts, which receivers may still have to be told of. Absent if there are none. */
+  readonly superseded?: readonly Alert[];
 }
 
 /** Evaluates one rule. */

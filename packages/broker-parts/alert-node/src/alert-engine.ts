@@ -295,7 +295,7 @@ export class AlertEngine {
     );
     for (const { labels } of postponedAlerts({ ...facts, alerts, hostStates: this.#deps.hostStates }))
       unready.add(labels.key);
-    return this.#groups.alerts.map((alert) =>
+    return withSuperseded(this.#groups.alerts, rules).map((alert) =>
       unready.has(alert.labels.key) ? { ...alert, isUnready: true } : alert,
     );
   }
@@ -310,4 +310,18 @@ function unreadyAlertsOf({ evaluatedAtMs, alerts }: RuleStatus, nowMs: number): 
   return alerts.filter(({ firedAtMs = 0, unconfirmed }) =>
     unconfirmed ? unconfirmed === "restored" : firedAtMs > evaluatedAtMs && nowMs - firedAtMs < storedMsMax,
   );
+}
+
+/**
+ * Replaces each pending alert with its last occurrence, if that has resolved recently. Otherwise the brokers would take the resolved
+ * alert for one whose group is moving, and withhold its notification.
+ */
+function withSuperseded(alerts: readonly Alert[], rules: readonly RuleStatus[]): Alert[] {
+  const ended = new Map(
+    rules.flatMap(({ superseded = [] }) => superseded).map((alert) => [alert.labels.key, alert]),
+  );
+  return alerts.map((alert) => {
+    const last = alert.state === "pending" ? ended.get(alert.labels.key) : undefined;
+    return last === undefined ? alert : { ...last, unconfirmed: alert.unconfirmed };
+  });
 }

@@ -103,7 +103,7 @@ export class RuleGroups {
     const { nodeId, metrics, store, config, changed, clock, logger } = deps;
     this.#deps = deps;
     this.#own = new OwnMetrics(metrics, nodeId);
-    this.#removed = new RemovedRules({ store, rules: () => this.#rules });
+    this.#removed = new RemovedRules({ store, rules: () => this.#rules, openSinceMs: deps.openSinceMs });
     this.#removedRunner = new GroupRunner<Evaluated>({
       key: removedKey,
       intervalMs: config().everyMs,

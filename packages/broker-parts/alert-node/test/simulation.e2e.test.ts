@@ -1,11 +1,14 @@
+import { Labels } from "@mon/promql";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 // A broker imports these modules when it needs them, which would take a varying amount of simulated time.
 import "../src/loaded-later.ts";
-import { scenarios, setups } from "./sim/scenario.ts";
+import { rules, scenarios, setups } from "./sim/scenario.ts";
+import { SimulatedCluster } from "./sim/simulated-cluster.ts";
 import { Simulation } from "./sim/simulation.ts";
 import { violationsOf } from "./sim/violations.ts";
+import { startMs } from "./support/start-time.ts";
 
 beforeAll(
   () =>
@@ -69,3 +72,28 @@ it("sends a resolved notification for an alert that began to fire just before th
   expect(messages.map(({ isFiring }) => isFiring)).toEqual([false]);
   expect(violationsOf(history)).toEqual([]);
 });
+
+it.each(["one broker", "a shared store"] as const)(
+  "sends the end of an alert that is pending again when its group is flushed: %s (P17)",
+  async (name) => {
+    vi.clearAllTimers();
+    vi.setSystemTime(startMs + 100);
+    const { brokers } = setups[name];
+    const cluster = new SimulatedCluster(setups[name], 45_000);
+    cluster.agree({ type: "putRules", name: "rules", text: rules });
+    for (const id of brokers) await cluster.start(id);
+    const labels = Labels.from(Object.entries({ __name__: "level", instance: "h0" }));
+    const messages = () => cluster.messages.filter(({ alert }) => alert === "HighForLong instance=h0");
+    for (let second = 0; second < 180; second++) {
+      const sinceMs = Date.now() - (messages()[0]?.atMs ?? Date.now());
+      cluster.store.add(labels, Date.now(), sinceMs >= 25_000 && sinceMs < 35_000 ? 0 : 1, brokers);
+      await vi.advanceTimersByTimeAsync(1_000);
+    }
+    for (const id of brokers) cluster.kill(id);
+    expect(
+      messages()
+        .map(({ isFiring }) => isFiring)
+        .slice(0, 3),
+    ).toEqual([true, false, true]);
+  },
+);
