@@ -95,14 +95,16 @@ function notesOf({
   else if (seriesExamined === 0) notes.push("no series matches in the window or the baseline");
   if (2 * seriesSparse > seriesExamined)
     notes.push(
-      `${seriesSparse} series have too few samples to compare: start later if they are new, or give a longer window or --baseline if they report rarely`,
+      `${seriesSparse} series have too few samples to compare: start later or give a shorter --baseline if they are new, or a longer window or --baseline if they report rarely`,
     );
   return notes;
 }
 
 function summaryText(response: FindChangesResponse): string {
-  const { seriesChanged, seriesExamined, hostsChanged } = response;
+  const { seriesChanged, seriesExamined, seriesSparse, hostsChanged } = response;
   const [startMs, endMs] = [Number(response.startMs), Number(response.endMs)];
+  if (seriesExamined > 0 && seriesSparse === seriesExamined)
+    return `None of ${seriesExamined} series could be compared from ${formatInstant(startMs)} to ${formatInstant(endMs)}.\n`;
   const found =
     seriesChanged === 0
       ? `None of ${seriesExamined} series changed`

@@ -89,6 +89,11 @@ describe("monctl changes", { timeout: 60_000 }, () => {
     );
   });
 
+  it("does not claim that nothing changed if no series could be compared", async () => {
+    const { stdout } = await run("changes", "queue_length", "--baseline", "2m");
+    expect(stdout).toMatch(/^None of 2 series could be compared /);
+  });
+
   it.each([
     [["nothing"], 0, "no series matches"],
     [["queue_length", "--baseline", "2m"], 0, "2 series have too few samples"],

@@ -36,7 +36,7 @@ const en = {
     `The ${count} series that were compared behaved as they did in the period before.`,
   emptyHints: {
     sparse:
-      "A series needs five samples before the window, and one in it. Start later if the series are new, or choose a longer window if they report rarely.",
+      "Samples are averaged over a minute or more, and a series needs five such values before the window, and one in it. Start later if the series are new, or choose a longer window if they report rarely.",
     noData: "Choose another time range, or a wider selector.",
   },
   mostlySparse: (count: string): string => `${count} series had too few samples to compare`,
@@ -82,7 +82,7 @@ export const messages: Catalogue<typeof en> = {
     nothingHint: (count) => `参与对比的 ${count} 条序列与此前的表现一致。`,
     emptyHints: {
       sparse:
-        "序列在窗口之前至少需要五个样本，窗口内至少一个。如果序列刚出现，请推后起始时间；如果上报间隔较长，请加长窗口。",
+        "样本按一分钟或更长的时段取平均，序列在窗口之前至少需要五个这样的值，窗口内至少一个。如果序列刚出现，请推后起始时间；如果上报间隔较长，请加长窗口。",
       noData: "请更换时间范围，或放宽选择器。",
     },
     mostlySparse: (count) => `${count} 条序列样本太少，无法对比`,
