@@ -36,3 +36,19 @@ it.each([
     await fc.assert(property, { numRuns: runs, endOnFailure: true });
   },
 );
+
+it("a host whose clock is behind recovers after a long partition, although its owner changes again (P10)", async () => {
+  const { down, dead } = await new FleetSimulation({
+    seed: 24,
+    hosts: 97,
+    brokers: 3,
+    dyingShare: 0.4,
+    isSudden: false,
+    faults: [
+      { fault: "split", afterMs: 11_000, lengthMs: 507_000 },
+      { fault: "restart", afterMs: 310_000, lengthMs: 210_000 },
+      { fault: "stall", afterMs: 17_000, lengthMs: 59_000 },
+    ],
+  }).run();
+  expect(down).toEqual([dead, dead, dead]);
+});

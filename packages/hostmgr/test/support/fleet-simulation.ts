@@ -227,7 +227,12 @@ export class FleetSimulation {
       const isProven = lastMs < host.setBackMs || pacedMs >= 2 * intervalMs + 30 * second;
       if (isOwner && isProven && lastMs > takeoverMs && nowMs - lastMs <= Math.min(intervalMs, heartbeatMs))
         return "a host whose reports arrive is down";
-      return nowMs > this.#excusedUntilMs ? "a live host is down" : undefined;
+      // Each new owner measures that pace again, so an excused `down` may outlast the excuse.
+      const awaitsPace =
+        nowMs >= host.setBackMs &&
+        monitor.host(key)!.sinceMs <= this.#excusedUntilMs &&
+        nowMs <= takeoverMs + 4 * intervalMs + 30 * second + lagMs;
+      return nowMs > this.#excusedUntilMs && !awaitsPace ? "a live host is down" : undefined;
     }
     const lastMs = host.checks.length > 0 ? diesMs : Math.max(...arrivedMs);
     // The hosts of a lost broker have one interval to report to another.
