@@ -10,13 +10,13 @@ const timeout = 300_000;
 const isFull = process.env.MON_TEST === "full";
 const hostIds = Array.from({ length: 12 }, (_, i) => `web-${i + 10}`);
 
-/** Reports for all hosts twice a second, until it is disposed of. */
-function startReports({ monitor }: BrokerProcess): Disposable {
+/** Reports for all hosts at an interval, until it is disposed of. */
+function startReports({ monitor }: BrokerProcess, intervalMs = 500): Disposable {
   return setInterval(() => {
     const report = { timestampMs: BigInt(Date.now()), samples: [{ name: "node_load1", value: 1 }] };
     // A refused report is not repeated, because the next one follows.
     monitor.push({ reports: hostIds.map((hostId) => ({ hostId, ...report })) }).catch(() => {});
-  }, 500);
+  }, intervalMs);
 }
 
 async function allAre({ hosts }: BrokerProcess, state: HostState): Promise<void> {
@@ -103,7 +103,8 @@ it.runIf(isFull)(
     await cluster.settled(ids);
     const broker = cluster.broker("a");
     {
-      using _reports = startReports(cluster.broker("b"));
+      // Hosts that report twice a second would be overdue before the broker notices the loss of its peers.
+      using _reports = startReports(cluster.broker("b"), 3_000);
       await allAre(broker, HostState.HEALTHY);
       await Promise.all(["b", "c"].map((nodeId) => cluster.broker(nodeId).kill()));
     }
