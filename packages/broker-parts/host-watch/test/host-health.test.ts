@@ -1,9 +1,7 @@
-import { join } from "node:path";
 import { type Fragment, fragmentFromSamples, Kind, noInstance } from "@mon/store";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import type { HostNode } from "../src/index.ts";
-import { configOf, startedOn } from "./support/started-node.ts";
+import { configOf, startedOn, temporaryFile } from "./support/started-node.ts";
 
 const second = 1_000;
 const minute = 60 * second;
@@ -159,8 +157,7 @@ describe.each([6, 240])("a host whose clock is set back by %i minutes (P10)", (m
   const behind = (): Fragment[] => [reportOf("db-1", { node_load1: 1 }, target, minutes * minute)];
 
   it("is degraded and never down, also across a restart, until the clock is corrected", async () => {
-    await using temp = await TempDirectory.create();
-    const file = join(temp.path, "hosts.jsonl");
+    const file = await temporaryFile();
     let node = await startedOn(file);
     await pass(node, minute, scrape);
     for (let start = 0; start < 2; start++) {
@@ -220,8 +217,7 @@ describe("a host whose reports stop", () => {
   it.each(["without a restart", "after a restart"])(
     "is down if it is a machine, or has ended (%s)",
     async (when) => {
-      await using temp = await TempDirectory.create();
-      const file = join(temp.path, "hosts.jsonl");
+      const file = await temporaryFile();
       let node = await startedOn(file, set);
       await node.watch.see({ source: "api", hostId: "registered", atMs: Date.now() });
       const old = ["service", "process", "pod", uuid];
@@ -239,8 +235,7 @@ describe("a host whose reports stop", () => {
   );
 
   it.each(["without a restart", "after a restart"])("has ended if it was only probed (%s)", async (when) => {
-    await using temp = await TempDirectory.create();
-    const file = join(temp.path, "hosts.jsonl");
+    const file = await temporaryFile();
     let node = await startedOn(file, set);
     const probes = (probe_success: number) => (): Fragment[] =>
       ["site", "machine", "service", "registered"].map((id) =>
@@ -289,8 +284,7 @@ describe("a host whose reports stop", () => {
 });
 
 it("labels that all series share are labels of the host, below those that it was given", async () => {
-  await using temp = await TempDirectory.create();
-  const file = join(temp.path, "hosts.jsonl");
+  const file = await temporaryFile();
   let node = await startedOn(file);
   const reports = (role: string) => (): Fragment[] => [
     reportOf("db-1", { node_load1: 1, up: 1 }, { ...target, region: "eu", role }),

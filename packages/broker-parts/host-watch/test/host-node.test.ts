@@ -8,7 +8,7 @@ import { fragmentFromSamples, Kind } from "@mon/store";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import type { HostNode } from "../src/index.ts";
-import { configOf, startedOn } from "./support/started-node.ts";
+import { configOf, startedOn, temporaryFile } from "./support/started-node.ts";
 
 const loopback = "hosts.ranges=[127.0.0.0/8]";
 const signal = new AbortController().signal;
@@ -152,8 +152,7 @@ it.each([
   ["for a moment", 1_000, 30_000],
   ["for long, so that senders wait before they connect", 3_600_000, 140_000],
 ])("after the broker was away %s, it names a host that died meanwhile", async (_, awayMs, namedMs) => {
-  await using temp = await TempDirectory.create();
-  const file = join(temp.path, "hosts.jsonl");
+  const file = await temporaryFile();
   const samples = [{ name: "node_load1", labels: [], kind: Kind.gauge, value: 1, flags: 0 }];
   const report = async (node: HostNode, hostIds: readonly string[], forMs: number): Promise<void> => {
     for (let ms = 0; ms < forMs; ms += 10_000) {

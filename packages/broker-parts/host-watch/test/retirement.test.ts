@@ -1,8 +1,6 @@
-import { join } from "node:path";
 import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { startedOn } from "./support/started-node.ts";
+import { startedOn, temporaryFile } from "./support/started-node.ts";
 
 const key = "node-1.example.org";
 const stale = { value: Number.NaN, nan: { high: 0x7ff0_0000, low: 2 } };
@@ -142,8 +140,7 @@ it.each<[string, (world: World) => unknown]>([
 });
 
 it("retires a node that is already down, also after a restart of the broker", async () => {
-  await using temp = await TempDirectory.create();
-  const file = join(temp.path, "hosts.jsonl");
+  const file = await temporaryFile();
   const world = await setUp(file);
   world.stopAgent();
   expect(await world.pass(200)).toContain("down");

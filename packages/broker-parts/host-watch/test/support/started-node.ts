@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import type { Clock } from "@mon/base";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import type { Intake } from "@mon/intake";
@@ -5,6 +6,7 @@ import { StoreSource } from "@mon/query";
 import { createLogger } from "@mon/runtime";
 import { MemoryStore } from "@mon/store";
 import { onTestFinished } from "vitest";
+import { TempDirectory } from "../../../../../tools/harness/temp-directory.ts";
 import { HostNode } from "../../src/index.ts";
 
 /** Follows vitest's fake timers. */
@@ -19,6 +21,13 @@ const clock: Clock = {
 
 export function configOf(...set: string[]): BrokerConfig {
   return loadConfig(brokerSchema, { set, defaults: { nodeId: "b1" } }).config;
+}
+
+/** Returns a path for `startedOn`. Its directory is removed after the test's nodes have stopped, because they write to it. */
+export async function temporaryFile(): Promise<string> {
+  const directory = await TempDirectory.create();
+  onTestFinished(() => directory[Symbol.asyncDispose]());
+  return join(directory.path, "hosts.jsonl");
 }
 
 /** Starts the host node of a standalone broker, which stops with the test. */
