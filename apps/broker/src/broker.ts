@@ -197,7 +197,7 @@ export class Broker {
           .certificates()
           .some(
             ({ key, endsAtMs }) =>
-              key === "cluster.tls.certFile" && endsAtMs <= this.#parts.time.knownClock.now(),
+              key === "cluster.tls.certFile" && endsAtMs <= this.#parts.time.correctedClock.now(),
           ),
       }),
       discovery: hosts.discovery,

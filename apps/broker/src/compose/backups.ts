@@ -28,7 +28,7 @@ export function composeBackups(
     sharedParts.flatMap((part) =>
       part.collections
         .filter((collection) => collection.restoredWith === occasion)
-        .map((collection) => backupOf(collection, log.open(part), time.knownClock.now)),
+        .map((collection) => backupOf(collection, log.open(part), time.correctedClock.now)),
     );
   return {
     documents: [...restoredWith("samples"), ...restoredWith("tokens")],

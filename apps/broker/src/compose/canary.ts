@@ -23,7 +23,7 @@ export function composeCanary({ config, inForce, logger }: Context, deps: Canary
     deleteGeneration: deletes.generation,
     // The broker records its own metrics at the same interval.
     intervalMs: () => Math.min(4 * inForce.config.alerts.everyMs, 60_000),
-    clock: time.knownClock,
+    clock: time.correctedClock,
     logger,
   });
 }

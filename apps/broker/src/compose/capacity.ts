@@ -19,7 +19,7 @@ export function composeCapacity(context: Context, time: Time): CallerServices["a
       store: created.ownStore,
       ring: () => cluster?.state.ring,
       random: Math.random,
-      monotonicNow: time.knownClock.monotonicNow,
+      monotonicNow: time.correctedClock.monotonicNow,
     });
   // A broker with a remote store may have no data directory.
   const measureDisk = latestWithin(diskWaitMs, () =>

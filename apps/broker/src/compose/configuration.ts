@@ -36,7 +36,7 @@ export function composeConfiguration(context: Context, deps: ConfigurationDeps):
     local,
     cluster: cluster && clusterForConfiguration(cluster),
     versions: agreedVersions(context.log),
-    now: time.knownClock.now,
+    now: time.correctedClock.now,
     logger,
     configure: (loaded) => applyLiveKeys(context, configurable(), fitToMemory(loaded, memoryLimitBytes())),
     reconciled: () => storage.storeNode.advanceExpiry(),

@@ -36,7 +36,7 @@ export function composeDeletes(
         ingestion.intake.forgetRepeats();
         store.forgetSeries?.();
       },
-      now: time.knownClock.now,
+      now: time.correctedClock.now,
       logger,
     });
   let ownDeletes = 0;

@@ -51,7 +51,7 @@ interface ObservedParts {
 export function composeHealth(context: Context, time: Time, observed: () => ObservedParts): Health {
   const { cluster, tls, peerTls, clock, logger, fileOf } = context;
   const { clockCheck, clockProblem } = time;
-  const { now, monotonicNow } = time.knownClock;
+  const { now, monotonicNow } = time.correctedClock;
   const refusal = (): string | undefined => (cluster === undefined ? clockProblem() : cluster.status.refusal);
   const accessProblem = (): string | undefined =>
     cluster?.consensus.knowsTokens === false

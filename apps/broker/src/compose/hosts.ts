@@ -29,7 +29,7 @@ interface HostsDeps {
 export function composeHosts(context: Context, { time, health, storage, ingestion }: HostsDeps): Hosts {
   const { config, identity, cluster, store, logger, fileOf } = context;
   const liveness = new Liveness((hostId, nowMs) => node.watch.heartbeat(hostId, nowMs));
-  const { monotonicNow } = time.knownClock;
+  const { monotonicNow } = time.correctedClock;
   const scrapeGroups = new GroupNode({ cluster: cluster?.peers, monotonicNow });
   const node: HostNode = new HostNode({
     config,
@@ -41,7 +41,7 @@ export function composeHosts(context: Context, { time, health, storage, ingestio
     isReady: () => health.readiness.isReady,
     isUnscraped: (hostId, overdueMs, intervalMs) =>
       scrapeGroups.table.isUnscraped(hostId, overdueMs, intervalMs),
-    clock: time.knownClock,
+    clock: time.correctedClock,
     draining: health.lifecycle.draining,
     logger,
     log: context.log.open(hostsPart),

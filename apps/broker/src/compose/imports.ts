@@ -23,12 +23,12 @@ const inputBytesMax = 33_554_432;
 const elementsMax = 500_000;
 
 export function composeImports({ inForce }: Context, { time, health, storage, ingestion }: Core): Imports {
-  const { knownClock } = time;
+  const { correctedClock } = time;
   const { draining } = health.lifecycle;
   const activity = createProtocolWrites("import", ingestion.history, ingestion.intake.rejected);
   const { submit, submitTables, submitHistograms, rejected } = activity;
   const bufferBytesMax = Math.min(33_554_432, getHeapStatistics().heap_size_limit / 32);
-  const shared = { bufferBytesMax, clock: knownClock, draining, haPairs: ingestion.haPairs };
+  const shared = { bufferBytesMax, clock: correctedClock, draining, haPairs: ingestion.haPairs };
   const importer = new Importer({
     submit,
     submitTables,
@@ -42,7 +42,7 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
       rejected,
       hasRetentionRules: () => storage.storeNode.retention.hasRules,
       lineBytesMax: inputBytesMax,
-      now: knownClock.now,
+      now: correctedClock.now,
       draining,
     }),
     service: createImportService({
@@ -59,7 +59,7 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
       },
       aheadMs: () => inForce.config.intake.aheadMs,
       storedName: (name) => ingestion.intake.storedName(name, Kind.unspecified),
-      now: knownClock.now,
+      now: correctedClock.now,
     }),
     serviceLimits: {
       [ImportService.typeName]: {

@@ -94,7 +94,7 @@ export function composeIngestion(
       log: agreedElections(context.log),
       settings: config.ha!,
       now: () => clock.now(),
-      monotonicNow: time.knownClock.monotonicNow,
+      monotonicNow: time.correctedClock.monotonicNow,
       logger,
     }),
     metadataWriter: new MetadataWriter({ store: replication ?? store, logger }),

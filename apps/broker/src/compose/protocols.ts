@@ -76,7 +76,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
 
 function createMonitorHandlers(context: Context, { time, health, ingestion, hosts }: Core): MonitorHandlers {
   const { inForce, identity, cluster } = context;
-  const { knownClock, clockCheck } = time;
+  const { correctedClock, clockCheck } = time;
   const { intake, foreign, budget, metadataWriter, telemetry, samplesMax } = ingestion;
   const senders = new Senders();
   const judges = {
@@ -93,7 +93,7 @@ function createMonitorHandlers(context: Context, { time, health, ingestion, host
     ownAgent: context.ownAgent,
     telemetry,
     failedWrites: ingestion.failedWrites,
-    clock: knownClock,
+    clock: correctedClock,
     draining: health.lifecycle.draining,
     samplesMax,
     judgeOf: (address, bootId) => judges[senders.of(address, bootId)],

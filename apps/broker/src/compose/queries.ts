@@ -71,12 +71,12 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     clock: context.clock,
     onFailure: (err: Error) => context.logger.error({ err }, "a query worker has failed"),
   };
-  const log = new QueryLog(identity.brokerId, time.knownClock.now);
+  const log = new QueryLog(identity.brokerId, time.correctedClock.now);
   const deps = {
     source,
     liveness: hosts.liveness,
     watch: hosts.node.watch,
-    clock: time.knownClock,
+    clock: time.correctedClock,
     clockProblem: time.clockProblem,
     draining,
     version: identity.version,
@@ -92,7 +92,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     samplesMax: unmeteredSamplesMax(config.query),
     timeoutMs: config.query.timeoutMs,
   };
-  const { monotonicNow } = time.knownClock;
+  const { monotonicNow } = time.correctedClock;
   const usage = new UsageNode({
     queries: deps,
     store,

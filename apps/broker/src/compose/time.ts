@@ -6,9 +6,11 @@ import type { Context } from "./context.ts";
 export interface Time {
   readonly clockCheck: ClockCheck;
   readonly clockWatch: ClockWatch;
+  /** The system clock, corrected by its skew against the other members. Queries, rules and hosts use it. */
+  readonly correctedClock: Required<Clock>;
   /**
-   * The clock from which the age of data is computed. In a cluster it is corrected by the skew against the other members.
-   * Otherwise it is checked against the time that has elapsed since startup.
+   * The clock from which the age of stored data is computed. It is the corrected clock, unless that has jumped ahead. After a
+   * long shutdown it may be days behind, so it must not be used as the current time.
    */
   readonly knownClock: Required<Clock>;
   /** Describes the offset of the system clock from the other members or the store, if that offset is too large. */
@@ -27,18 +29,20 @@ export function composeTime(context: Context, storeClockProblem: () => string | 
       return Math.min(...[store, ...store.retentionRules].map(({ retentionMs }) => retentionMs));
     },
   });
+  const clockOf = (nowWithoutSkew: () => number): Required<Clock> => ({
+    // The skew can be fractional, but timestamps must be integers.
+    now: () =>
+      cluster?.status.skewMs === undefined
+        ? nowWithoutSkew()
+        : Math.round(clock.now() - cluster.status.skewMs),
+    monotonicNow,
+    setTimeout: (callback, delayMs) => clock.setTimeout(callback, delayMs),
+  });
   return {
     clockCheck,
     clockWatch: new ClockWatch({ check: clockCheck, file: fileOf("clock.json"), logger }),
-    knownClock: {
-      // The skew can be fractional, but timestamps must be integers.
-      now: () =>
-        cluster?.status.skewMs === undefined
-          ? clockCheck.ageClockMs
-          : Math.round(clock.now() - cluster.status.skewMs),
-      monotonicNow,
-      setTimeout: (callback, delayMs) => clock.setTimeout(callback, delayMs),
-    },
+    correctedClock: clockOf(() => clock.now()),
+    knownClock: clockOf(() => clockCheck.ageClockMs),
     clockProblem: () => (cluster === undefined ? storeClockProblem() : cluster.status.clockProblem),
   };
 }
