@@ -435,7 +435,9 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
         }, waiting);
       }
       await brokers[0]!.stop();
-      const query = new URLSearchParams({ query: "sum(sum_over_time(mixed[1h]))" });
+      // Without a time, the released broker evaluates a query at the time at which the fixture was written.
+      const time = `${Date.now() / 1_000}`;
+      const query = new URLSearchParams({ query: "sum(sum_over_time(mixed[1h]))", time });
       const sum = `${((15 * 16) / 2) * ((59 * 60) / 2)}`;
       for (const broker of brokers.slice(1)) {
         await expect
