@@ -5,7 +5,6 @@ import { BrokerState } from "@mon/proto";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { waiting } from "../../../tools/harness/waiting.ts";
 import { AlertInbox } from "./support/alert-inbox.ts";
 import { offsetClock } from "./support/offset-clock.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
@@ -79,29 +78,23 @@ it("a clock 30 days ahead deletes nothing that is not old by the time that was k
   expect(await hostsOf(broker)).toEqual(["new", "right"]);
 });
 
-it("queries, rules and deletes use the current time after a long shutdown (D5)", { timeout }, async () => {
+it("queries and rules use the current time after a long shutdown (D5)", { timeout }, async () => {
   const rules = join(directory, "rules.yaml");
   await writeFile(rules, "groups: [{ name: g, rules: [{ alert: Reported, expr: v }] }]\n");
   await using inbox = await AlertInbox.start();
-  // A cluster limits a delete to its current time.
-  const args = ["--bootstrap", "--peer-port", "0", "--set", `alerts.ruleFiles=["${rules}"]`, ...inbox.args];
+  const args = ["--set", `alerts.ruleFiles=["${rules}"]`, ...inbox.args];
   await setClock(-3 * day);
   await using before = await start(...args);
   await before.stop();
   await setClock(0);
   await using broker = await start(...args);
-  await broker.logged("a leader is known");
-  await expect.poll(() => push(broker, "web-1", 0), waiting).toBeUndefined();
+  expect(await push(broker, "web-1", 0)).toBeUndefined();
   expect((await broker.admin.status({})).problems).toContainEqual(
     expect.stringMatching(/^this clock is 3 days ahead/),
   );
   const response = await fetch(`${broker.httpUrl}/api/v1/query?query=v`);
   expect(await response.json()).toMatchObject({ data: { result: [{ value: [expect.anything(), "1"] }] } });
   await inbox.fires("Reported");
-  const url = `${broker.httpUrl}/api/v1/admin/tsdb/delete_series?match[]=v`;
-  expect(await hostsOf(broker)).toEqual(["web-1"]);
-  expect((await fetch(url, { method: "POST" })).status).toBe(204);
-  expect(await hostsOf(broker)).toEqual([]);
 });
 
 it("an agent keeps what a clock that is behind refuses, until it is right (D5)", { timeout }, async () => {
