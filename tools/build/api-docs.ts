@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Application, Converter, OptionDefaults, ReflectionKind } from "typedoc";
-import { publicExports } from "../checks/manifests.ts";
+import { publicSubpaths, sourceOf } from "../checks/manifests.ts";
 import { readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { publicLibraryFolders } from "./workspaces.mjs";
@@ -11,9 +11,9 @@ import { publicLibraryFolders } from "./workspaces.mjs";
 const entries = new Map(
   publicLibraryFolders(root).flatMap((folder) => {
     const manifest = readManifest(path.join(root, folder));
-    return Object.entries(publicExports(manifest)).map(
-      ([subpath, targets]) =>
-        [path.join(root, folder, targets["@mon/source"]!), path.posix.join(manifest.name, subpath)] as const,
+    return publicSubpaths(manifest).map(
+      (subpath) =>
+        [path.join(root, folder, sourceOf(subpath)), path.posix.join(manifest.name, subpath)] as const,
     );
   }),
 );

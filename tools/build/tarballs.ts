@@ -4,7 +4,7 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
-import { packageFolders } from "./workspaces.mjs";
+import { publishedFolders } from "./workspaces.mjs";
 
 /** A tarball as `npm pack --json` describes it. */
 export interface Tarball {
@@ -18,18 +18,13 @@ export interface Tarball {
 /** The build folders of the program packages. */
 export const programPackages: readonly string[] = ["apps/mon/dist", "apps/agent/dist"];
 
-/** Returns the folders of the libraries, relative to the repository. */
-export function libraryFolders(): string[] {
-  return packageFolders(root);
-}
-
 /**
  * Builds every package that is packed.
  *
  * @returns whether the build succeeded; the tools print their own errors
  */
 export async function buildPackages(): Promise<boolean> {
-  const names = libraryFolders().map((folder) => readManifest(path.join(root, folder)).name);
+  const names = publishedFolders(root).map((folder) => readManifest(path.join(root, folder)).name);
   const projects = [...names, "@mon/mon", "@mon/agent"].join(",");
   const build = ["run-many", "-t", "build", "--parallel=2", "--outputStyle=static", "-p", projects];
   const [code] = await once(spawn("nx", build, { cwd: root, stdio: "inherit" }), "exit");
@@ -42,7 +37,7 @@ export async function buildPackages(): Promise<boolean> {
  * @throws if a package is not built
  */
 export function packPackages(out: string): Promise<Tarball[]> {
-  return packFolders([...libraryFolders(), ...programPackages], out);
+  return packFolders([...publishedFolders(root), ...programPackages], out);
 }
 
 /** Packs the given built packages into a folder, and returns the tarballs in the same order. */

@@ -29,6 +29,16 @@ export function packageFolders(root) {
 
 /**
  * @param {string} root - the folder of the checkout
+ * @returns {string[]} the folders of the packages that are published: the libraries, and the support packages that they need
+ */
+export function publishedFolders(root) {
+  return packageFolders(root).filter(
+    (folder) => !JSON.parse(fs.readFileSync(path.join(root, folder, "package.json"), "utf8")).private,
+  );
+}
+
+/**
+ * @param {string} root - the folder of the checkout
  * @returns {string[]} the folders of the libraries for other programs: those directly in `packages/`
  */
 export function publicLibraryFolders(root) {

@@ -201,22 +201,27 @@ export function edgeViolations(workspaces: readonly Workspace[], edges: readonly
 }
 
 /**
- * Checks that no library and no support package installs a broker part. Direct dependencies are enough: a longer path to a broker
- * part has a last package that is not one, and that package is reported.
+ * Checks that no published package needs a private one, and that no support package needs a broker part. Direct dependencies are
+ * enough, because a longer path has a step that is reported.
  */
 export function weightViolations(workspaces: readonly Workspace[]): string[] {
   const isBrokerPart = ({ folder }: Workspace): boolean => folder.startsWith("packages/broker-parts/");
-  const brokerParts = new Set(workspaces.filter(isBrokerPart).map(({ manifest }) => manifest.name));
   return workspaces
     .filter((workspace) => workspace.folder.startsWith("packages/") && !isBrokerPart(workspace))
-    .flatMap(({ folder, manifest }) =>
-      [...declaredBy(manifest.dependencies, manifest.peerDependencies, manifest.optionalDependencies)]
-        .filter((name) => brokerParts.has(name))
+    .flatMap(({ folder, manifest }) => {
+      const needed = declaredBy(
+        manifest.dependencies,
+        manifest.peerDependencies,
+        manifest.optionalDependencies,
+      );
+      return workspaces
+        .filter((other) => needed.has(other.manifest.name))
+        .filter((other) => isBrokerPart(other) || (other.manifest.private && !manifest.private))
         .map(
-          (name) =>
-            `${folder}: depends on the broker part ${name}; move the code that it needs to a library or a support package`,
-        ),
-    );
+          (other) =>
+            `${folder}: depends on the private package ${other.manifest.name}; move the code that it needs to a published one`,
+        );
+    });
 }
 
 function layerViolations(

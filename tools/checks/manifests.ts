@@ -15,6 +15,9 @@ export const node20Packages: readonly string[] = [
   "@mon/regex",
 ];
 
+/** The version of the private packages. They are never released, but bundled from their sources into the programs. */
+export const noVersion = "0.0.0";
+
 /** TypeScript finds declarations by this field when it does not read `exports`, as with `moduleResolution: node10`. */
 const typesVersions = { "*": { "*": ["dist/*.d.ts"] } };
 
@@ -37,12 +40,17 @@ type DependencyGroup = (typeof dependencyGroups)[number];
  * that they are tested with, and admits only patch releases, because a minor release may change `/internal`.
  */
 export function siblingRange(version: string): string {
-  return `~${version}`;
+  return version === noVersion ? "*" : `~${version}`;
 }
 
-/** Returns a package's `exports` without `./internal`, which is only for its siblings and is not part of the API. */
-export function publicExports({ exports = {} }: Manifest): NonNullable<Manifest["exports"]> {
-  return Object.fromEntries(Object.entries(exports).filter(([subpath]) => !subpath.startsWith("./internal")));
+/** Returns a package's subpaths without `./internal`, which is only for its siblings and is not part of the API. */
+export function publicSubpaths({ exports = {} }: Manifest): string[] {
+  return Object.keys(exports).filter((subpath) => !subpath.startsWith("./internal"));
+}
+
+/** Returns the source file of a subpath, relative to its package. */
+export function sourceOf(subpath: string): string {
+  return `./src/${subpath === "." ? "index" : subpath.slice(2)}.ts`;
 }
 
 /**
@@ -86,9 +94,7 @@ export function manifestViolations(workspaces: readonly Workspace[]): string[] {
         .map((name) => `expected nx.targets.${name}.command to equal the script ${name}`),
       dependencyViolations(manifest, siblings, seen),
     ].flat();
-    const own = folder.startsWith("packages/")
-      ? packageViolations(folder, manifest)
-      : appViolations(manifest);
+    const own = folder.startsWith("apps/") ? appViolations(manifest) : packageViolations(folder, manifest);
     return [...common, ...own].map(complain);
   });
 }
@@ -116,15 +122,34 @@ function dependencyViolations(
 }
 
 function packageViolations(folder: string, manifest: Manifest): string[] {
+  return [
+    manifest.sideEffects === false ? [] : ['expected "sideEffects": false'],
+    Object.entries(manifest.exports ?? {}).flatMap(([subpath, target]) => {
+      const wanted = JSON.stringify(manifest.private ? sourceOf(subpath) : publishedTargets(subpath));
+      return JSON.stringify(target) === wanted ? [] : [`expected exports["${subpath}"] to be ${wanted}`];
+    }),
+    manifest.private ? privateViolations(folder, manifest) : publishedViolations(folder, manifest),
+  ].flat();
+}
+
+function privateViolations(folder: string, manifest: Manifest): string[] {
+  return [
+    path.posix.dirname(folder) === "packages" ? ["a library is published: expected no private"] : [],
+    manifest.version === noVersion
+      ? []
+      : [`a private package is not released: expected version ${noVersion}`],
+  ].flat();
+}
+
+function publishedViolations(folder: string, manifest: Manifest): string[] {
   const node = node20Packages.includes(manifest.name) ? ">=20.15" : ">=22.15";
   const prepack = `node ${path.posix.relative(folder, "tools/build/require-dist.mjs")}`;
   return [
-    manifest.private === true ? ["a package is published: expected no private"] : [],
+    folder.startsWith("packages/broker-parts/") ? ["a broker part is not published: expected private"] : [],
     manifest.scripts?.prepack === prepack ? [] : [`expected the script prepack to be ${prepack}`],
     manifest.publishConfig?.provenance
       ? ["expected no publishConfig.provenance, which fails outside CI"]
       : [],
-    manifest.sideEffects === false ? [] : ['expected "sideEffects": false'],
     manifest.engines?.node === node ? [] : [`expected engines.node ${node}`],
     manifest.repository?.directory === folder ? [] : [`expected repository.directory ${folder}`],
     // npm refuses to install beside a version outside the range, even if the peer is optional and never imported.
@@ -137,23 +162,16 @@ function packageViolations(folder: string, manifest: Manifest): string[] {
     ["dist", "src"]
       .filter((name) => !manifest.files?.includes(name))
       .map((name) => `expected ${name} in files`),
-    Object.entries(manifest.exports ?? {}).flatMap(([subpath, target]) => exportViolations(subpath, target)),
     (manifest.exports?.["."] ?? manifest.exports?.["./internal"]) === undefined
       ? ['expected an export "."']
       : [],
   ].flat();
 }
 
-/** Also checks the order of the conditions, because Node uses the first one that matches. */
-function exportViolations(subpath: string, target: Readonly<Record<string, string>>): string[] {
+/** The order of the conditions matters, because Node uses the first one that matches. */
+function publishedTargets(subpath: string): Record<string, string> {
   const stem = subpath === "." ? "index" : subpath.slice(2);
-  const wanted = {
-    "@mon/source": `./src/${stem}.ts`,
-    types: `./dist/${stem}.d.ts`,
-    default: `./dist/${stem}.js`,
-  };
-  const isAsWanted = JSON.stringify(target) === JSON.stringify(wanted);
-  return isAsWanted ? [] : [`expected exports["${subpath}"] to be ${JSON.stringify(wanted)}`];
+  return { "@mon/source": sourceOf(subpath), types: `./dist/${stem}.d.ts`, default: `./dist/${stem}.js` };
 }
 
 function appViolations(manifest: Manifest): string[] {

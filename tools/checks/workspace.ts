@@ -15,7 +15,8 @@ export interface Manifest {
   readonly engines?: Readonly<Record<string, string>>;
   readonly repository?: { readonly directory?: string };
   readonly files?: readonly string[];
-  readonly exports?: Readonly<Record<string, Readonly<Record<string, string>>>>;
+  /** A published package has a file for each condition, and a private one only its source. */
+  readonly exports?: Readonly<Record<string, string | Readonly<Record<string, string>>>>;
   readonly typesVersions?: object;
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;

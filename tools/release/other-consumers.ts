@@ -5,7 +5,7 @@ import path from "node:path";
 import vm from "node:vm";
 import { build } from "esbuild";
 import { publicLibraryFolders } from "../build/workspaces.mjs";
-import { publicExports } from "../checks/manifests.ts";
+import { publicSubpaths } from "../checks/manifests.ts";
 import { readManifest } from "../checks/workspace.ts";
 import { readmeSnippets } from "../harness/readme-snippets.ts";
 import { root } from "../setup.mjs";
@@ -31,7 +31,7 @@ export async function checkOtherConsumers(cwd: string, count: Count): Promise<vo
     libraries.filter(({ text }) => !text.includes(commonJsSentence)).map(({ manifest }) => manifest.name),
   );
   const subpaths = libraries.flatMap(({ manifest }) =>
-    Object.keys(publicExports(manifest))
+    publicSubpaths(manifest)
       // Vitest cannot be loaded by `require`.
       .filter((subpath) => subpath !== "./conformance")
       .map((subpath) => path.posix.join(manifest.name, subpath)),

@@ -14,7 +14,8 @@ import path from "node:path";
 import { checkPackage, createPackageFromTarballData } from "@arethetypeswrong/core";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
-import { buildPackages, libraryFolders, packPackages } from "../build/tarballs.ts";
+import { buildPackages, packPackages } from "../build/tarballs.ts";
+import { publishedFolders } from "../build/workspaces.mjs";
 import { declaredValues } from "../checks/declared-values.ts";
 import { installedWith } from "../checks/installed.ts";
 import { siblingRange } from "../checks/manifests.ts";
@@ -62,7 +63,9 @@ process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
 async function checkPackages(cwd: string): Promise<void> {
   if (!process.argv.includes("--no-build") && !count("build", (await buildPackages()) ? [] : ["see above"]))
     return;
-  const packages = new Map(libraryFolders().map((folder) => [folder, readManifest(path.join(root, folder))]));
+  const packages = new Map(
+    publishedFolders(root).map((folder) => [folder, readManifest(path.join(root, folder))]),
+  );
   const files = new Map((await packPackages(cwd)).map(({ name, filename }) => [name, filename]));
   const tarballs = new Map<string, string>();
   for (const manifest of packages.values()) {

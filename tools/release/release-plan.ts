@@ -1,5 +1,6 @@
 /** Decides which packages a release gives a new version, from the conventional commits since each package's last tag. */
 import { execFileSync } from "node:child_process";
+import { noVersion } from "../checks/manifests.ts";
 import type { Manifest, Workspace } from "../checks/workspace.ts";
 
 type Package = Pick<Workspace, "folder" | "manifest">;
@@ -15,7 +16,8 @@ const product = "@mon/mon";
  * Returns the version of each package that is to be released.
  *
  * A library is released for its own commits, or if the new version of a sibling is outside the range with which it was published. An app
- * is also released for each library that it bundles. A version that has no tag was prepared or failed to publish, and stays as it is.
+ * is also released for each library that it bundles, and for the commits of the private packages that it bundles, which have no
+ * version. A version that has no tag was prepared or failed to publish, and stays as it is.
  */
 export function plannedVersions(repository: string, packages: readonly Package[]): Map<string, string> {
   const git = (...args: string[]): string =>
@@ -25,7 +27,7 @@ export function plannedVersions(repository: string, packages: readonly Package[]
   const decided = new Map<string, string | undefined>();
 
   const bundledIn = (manifest: Manifest): Set<string> => {
-    const apps = packages.filter((other) => other.manifest.private && other.manifest !== manifest);
+    const apps = packages.filter((other) => isApp(other) && other.manifest !== manifest);
     const names = new Set([
       ...siblingsOf(manifest),
       ...(manifest.name === product ? apps.map((app) => app.manifest.name) : []),
@@ -46,9 +48,17 @@ export function plannedVersions(repository: string, packages: readonly Package[]
       .map((name) => (manifest.peerDependencies?.[name] === undefined ? "fix" : "break"));
   };
   const decide = ({ folder, manifest }: Package): string | undefined => {
+    if (manifest.version === noVersion) return undefined;
     const tag = `${manifest.name}@${manifest.version}`;
     if (!tags.has(tag)) return manifest.version;
-    const paths = [folder, `:!${folder}/test`, `:!${folder}/bench`];
+    const parts = [...bundledIn(manifest)]
+      .map((name) => byName.get(name)!)
+      .filter((other) => other.manifest.version === noVersion);
+    const paths = [folder, ...parts.map((part) => part.folder)].flatMap((one) => [
+      one,
+      `:!${one}/test`,
+      `:!${one}/bench`,
+    ]);
     const messages = git("log", "-z", "--format=%B", `refs/tags/${tag}..HEAD`, "--", ...paths).split("\0");
     const all = [...messages.map(changeOf), ...changesBySiblings(manifest)];
     const change = changes.findLast((kind) => all.includes(kind));
@@ -65,6 +75,11 @@ export function plannedVersions(repository: string, packages: readonly Package[]
       return version === undefined ? [] : [[name, version]];
     }),
   );
+}
+
+/** Apps get versions and tags, although they are private. */
+export function isApp({ folder }: Package): boolean {
+  return folder.startsWith("apps/");
 }
 
 function changeOf(message: string): Change | undefined {

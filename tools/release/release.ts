@@ -23,7 +23,7 @@ import { withSiblingRanges } from "../checks/manifests.ts";
 import { readManifest, readWorkspaces } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { publishAndTag } from "./publish-and-tag.ts";
-import { plannedVersions } from "./release-plan.ts";
+import { isApp, plannedVersions } from "./release-plan.ts";
 
 const { values } = parseArgs({
   options: {
@@ -42,7 +42,7 @@ if (dryRun) console.log("dry run: nothing is written, tagged or published (--pub
 const packages = readWorkspaces(root);
 const planned = plannedVersions(root, packages);
 if (values.prepare !== undefined)
-  for (const { manifest } of packages) if (manifest.private) planned.set(manifest.name, values.prepare);
+  for (const { manifest } of packages.filter(isApp)) planned.set(manifest.name, values.prepare);
 const tags = [...planned].map(([name, version]) => `${name}@${version}`);
 if (tags.length === 0) console.log("nothing to release");
 else if (dryRun) for (const tag of tags) console.log(`would tag ${tag}`);

@@ -1,12 +1,13 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, it } from "vitest";
+import { sourceOf } from "../checks/manifests.ts";
 import { readWorkspaces, type Workspace } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 
 type ErrorClass = new (...args: unknown[]) => Error;
 
-/** Constructor arguments for each error class that the packages export. */
+/** Constructor arguments for each error class that the published packages export. */
 const samples: Readonly<Record<string, readonly unknown[]>> = {
   ApiError: ["timeout", "too slow"],
   BackupError: ["STORE_BACKUP_INVALID", 7, "cut short"],
@@ -38,8 +39,8 @@ const samples: Readonly<Record<string, readonly unknown[]>> = {
 /** The classes of errors that a package exports, with their files. */
 function errorClasses({ folder, manifest, sources }: Workspace): [name: string, file: string][] {
   const read = (file: string): string => fs.readFileSync(path.join(root, file), "utf8");
-  const entries = Object.values(manifest.exports ?? {}).map((entry) =>
-    read(path.posix.join(folder, entry["@mon/source"]!)),
+  const entries = Object.keys(manifest.exports ?? {}).map((subpath) =>
+    read(path.posix.join(folder, sourceOf(subpath))),
   );
   return sources.flatMap(({ path: file }) =>
     [...read(file).matchAll(/^export class (\w+) extends \w*Error\b/gm)]
@@ -50,7 +51,7 @@ function errorClasses({ folder, manifest, sources }: Workspace): [name: string, 
 }
 
 const classes = readWorkspaces(root)
-  .filter(({ folder }) => folder.startsWith("packages/"))
+  .filter(({ manifest }) => !manifest.private)
   .flatMap(errorClasses);
 
 it.each(classes)(

@@ -184,7 +184,7 @@ test("a library or a support package that installs a broker part: caught", () =>
   const part = workspace("packages/broker-parts/part", "core", "");
   const found = (folder: string, group: string) =>
     weightViolations([workspace(folder, "core", "", { [group]: ["@mon/part"] }), part]);
-  const caught = [expect.stringContaining("depends on the broker part @mon/part")];
+  const caught = [expect.stringContaining("depends on the private package @mon/part")];
   expect(found("packages/a", "dependencies")).toEqual(caught);
   expect(found("packages/support/a", "peerDependencies")).toEqual(caught);
   expect(found("packages/a", "devDependencies")).toEqual([]);
@@ -192,7 +192,16 @@ test("a library or a support package that installs a broker part: caught", () =>
   expect(found("apps/a", "dependencies")).toEqual([]);
 });
 
-test("no library and no support package of the repository installs a broker part", () => {
+test("a published package that installs a private support package: caught", () => {
+  const helper = workspace("packages/support/helper", "core", "");
+  const user = workspace("packages/a", "core", "", { dependencies: ["@mon/helper"] });
+  const hidden = (one: Workspace) => ({ ...one, manifest: { ...one.manifest, private: true } });
+  expect(weightViolations([user, hidden(helper)])).toEqual([expect.stringContaining("@mon/helper")]);
+  expect(weightViolations([hidden(user), hidden(helper)])).toEqual([]);
+  expect(weightViolations([user, helper])).toEqual([]);
+});
+
+test("no published package of the repository installs a private one", () => {
   expect(weightViolations(repository)).toEqual([]);
 });
 

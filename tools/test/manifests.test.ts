@@ -4,7 +4,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { publicLibraryFolders } from "../build/workspaces.mjs";
 import { type Lockfile, lockfileViolations } from "../checks/lockfile.ts";
-import { manifestViolations, publicExports, withSiblingRanges } from "../checks/manifests.ts";
+import { manifestViolations, publicSubpaths, withSiblingRanges } from "../checks/manifests.ts";
 import { type Manifest, readWorkspaces } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 
@@ -94,6 +94,16 @@ test("a range that admits an older sibling is caught, and a release raises it", 
   expect(found(raised)).toEqual([]);
 });
 
+test("a broker part is private, has no version, and exports its sources", () => {
+  const folder = "packages/broker-parts/ring";
+  const part = { ...good, private: true, version: "0.0.0", exports: { ".": "./src/index.ts" } };
+  expect(violations(part, folder)).toEqual([]);
+  expect(violations({ ...part, version: "1.2.3" }, folder)).toEqual([
+    expect.stringContaining("version 0.0.0"),
+  ]);
+  expect(violations(good, folder)).toContainEqual(expect.stringContaining("expected private"));
+});
+
 test("an app that could be published by accident: caught", () => {
   expect(violations({ ...good, name: "@mon/node" }, "apps/node")).toEqual([
     expect.stringContaining("expected private"),
@@ -106,7 +116,7 @@ test("every manifest of the repository is complete and agrees with the others", 
 
 test("every published package carries the licence and a README", () => {
   const missing = workspaces
-    .filter(({ folder }) => folder.startsWith("packages/"))
+    .filter(({ manifest }) => !manifest.private)
     .flatMap(({ folder }) => ["LICENSE", "README.md"].map((name) => path.join(folder, name)))
     .filter(
       (file) =>
@@ -118,7 +128,7 @@ test("every published package carries the licence and a README", () => {
 test("the README of every published package names its oldest Node", () => {
   const silent = workspaces.filter(
     ({ folder, manifest }) =>
-      folder.startsWith("packages/") &&
+      !manifest.private &&
       !read(folder, "README.md").includes(`Node ${manifest.engines?.node?.slice(2)} or newer`),
   );
   expect(silent.map(({ folder }) => folder)).toEqual([]);
@@ -137,7 +147,7 @@ test("the subpath ./internal is allowed, and is not part of the API", () => {
   };
   const manifest = { ...good, exports: { ...good.exports, "./internal": internal } };
   expect(violations(manifest)).toEqual([]);
-  expect(publicExports(manifest)).toEqual(good.exports);
+  expect(publicSubpaths(manifest)).toEqual([".", "./testing"]);
 });
 
 test("a lockfile that names a download address, or leaves out an integrity: caught", () => {

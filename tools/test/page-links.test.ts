@@ -2,6 +2,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { repositoryUrl, withAbsoluteLinks } from "../build/absolute-links.ts";
+import { publishedFolders } from "../build/workspaces.mjs";
 import { brokenLinks } from "../checks/page-links.ts";
 import { root } from "../setup.mjs";
 
@@ -48,8 +49,8 @@ test("a link to a missing file or heading is found", () => {
 });
 
 test("the pages that libraries publish have no links that work only in the repository", () => {
-  const pattern = "{packages,packages/broker-parts,packages/support}/*/{README,CHANGELOG}.md";
-  for (const file of fs.globSync(pattern, { cwd: root })) {
+  const patterns = publishedFolders(root).map((folder) => `${folder}/{README,CHANGELOG}.md`);
+  for (const file of fs.globSync(patterns, { cwd: root })) {
     const page = read(file);
     expect(page, file).toBe(withAbsoluteLinks(page, path.dirname(file)));
   }

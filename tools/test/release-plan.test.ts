@@ -9,7 +9,7 @@ import { root } from "../setup.mjs";
 
 const packages = readWorkspaces(root).map(({ folder, manifest }) => ({
   folder,
-  manifest: { ...manifest, version: "0.5.0" },
+  manifest: manifest.version === "0.0.0" ? manifest : { ...manifest, version: "0.5.0" },
 }));
 
 /** Plans a release of this repository's packages, after each was tagged and the given commits were made. */
@@ -58,6 +58,12 @@ test("an app that does not bundle the library keeps its version", async () => {
   expect(Object.keys(plan)).not.toContain("@mon/agent");
 });
 
+test("a fix of a private package releases only the apps that bundle it", async () => {
+  expect(await planned({ "packages/broker-parts/otlp/src/a.ts": "fix(otlp): change" })).toEqual(
+    patches("broker", "mon"),
+  );
+});
+
 test("tests and documentation release nothing", async () => {
   expect(
     await planned({
@@ -72,7 +78,7 @@ test("a break also releases the libraries whose range excludes it", async () => 
   expect(plan).toMatchObject({
     "@mon/raft": "0.6.0",
     "@mon/raft-level": "0.6.0",
-    ...patches("cluster-node"),
+    ...patches("broker"),
   });
   expect(Object.keys(plan)).not.toContain("@mon/hashring");
 });

@@ -1,7 +1,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
-import { packageFolders } from "../build/workspaces.mjs";
+import { publicLibraryFolders } from "../build/workspaces.mjs";
 import { readmeSnippets, runSnippet, snippetsIn, snippetTypeErrors } from "../harness/readme-snippets.ts";
 
 const tools = path.join(import.meta.dirname, "..");
@@ -10,7 +10,7 @@ const releases = path.join(import.meta.dirname, "fixtures/released");
 
 /** The snippets in the current READMEs, which each package's own tests already run. */
 const current = new Set<string>();
-for (const folder of packageFolders(root))
+for (const folder of publicLibraryFolders(root))
   for (const { code } of await readmeSnippets(path.join(root, folder))) current.add(code);
 
 describe.each(await readdir(releases))("the programs of %s", async (name) => {

@@ -1,4 +1,4 @@
-/** The codes of {@link MigrationError}. The README says what to do about each. */
+/** The codes of {@link MigrationError}. */
 export type MigrationErrorCode = "MIGRATION_UNDER_WAY" | "MIGRATION_TARGET_DIFFERS" | "MIGRATION_CANCELLED";
 
 /** An error of this package. Errors of the stores are not wrapped. */

@@ -1,3 +1,0 @@
-import { definePackage } from "../../../tools/build/define-package.ts";
-
-export default definePackage();
