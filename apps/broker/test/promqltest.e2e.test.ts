@@ -5,7 +5,7 @@ import path from "node:path";
 import { ChunkMaker, LevelStore } from "@mon/level-store";
 import { StoreSource } from "@mon/query";
 import { openSeries } from "@mon/query-node";
-import { type Fragment, fragmentFromSamples, newestChunkVersion, noInstance } from "@mon/store";
+import { type Fragment, fragmentFromSamples, noInstance } from "@mon/store";
 import { describe, expect, it } from "vitest";
 import { partSamples } from "../../../tools/harness/histograms.ts";
 import { runScript, type ScriptSample } from "../../../tools/harness/promqltest/run-script.ts";
@@ -43,9 +43,7 @@ describe.runIf(folder !== undefined)(
         await readFile(path.join(folder!, script), "utf8"),
         async (samples) => {
           const directory = stack.use(await TempDirectory.create()).path;
-          const store = stack.use(
-            new LevelStore({ directory, maker, now: () => 0, chunkVersion: () => newestChunkVersion }),
-          );
+          const store = stack.use(new LevelStore({ directory, maker, now: () => 0 }));
           await store.open();
           await store.write(fragmentsOf(samples));
           await store.pack(yearMs);

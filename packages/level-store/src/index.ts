@@ -7,7 +7,6 @@
 
 export { type DirectoryFormat, formatVersion } from "./database/version.ts";
 export type { DiskHealth } from "./disk-progress.ts";
-export { BlockDecoder, type BlockDecoderOptions } from "./legacy/block-decoder.ts";
 export {
   LevelStore,
   type LevelStoreDeps,

@@ -3,7 +3,6 @@ import { nextBackgroundTurn, nextQueryTurn } from "@mon/base/internal";
 import {
   blockStart,
   ChangeLog,
-  type ChunkVersion,
   type ColumnSlice,
   type CompiledMatchers,
   type Deletion,
@@ -62,7 +61,6 @@ import type { DiskHealth } from "./disk-progress.ts";
 import { restOfPiece } from "./expiry/piece-expiry.ts";
 import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
-import type { BlockDecoder } from "./legacy/block-decoder.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
 import { exportChunks } from "./partitions/chunk-export.ts";
 import { damagedParts, listLosses, lostRanges, partWithLoss } from "./partitions/damaged-parts.ts";
@@ -95,10 +93,6 @@ export interface LevelStoreDeps {
   readonly wait?: (ms: number, signal: AbortSignal) => Promise<void>;
   /** The worker threads, for stores that share them; by default the store starts and ends its own. */
   readonly maker?: ChunkMaker;
-  /** @deprecated It is ignored: a store decodes on the thread that reads. */
-  readonly decoder?: BlockDecoder;
-  /** @deprecated It is ignored: a store makes chunks only of version 1, which all releases read. */
-  readonly chunkVersion?: () => ChunkVersion;
   /**
    * The newest format that the directory may have now; 3 by default. While it returns 2, a directory of format 2 stays readable by
    * earlier releases. It is asked at each flush and `pack`. A directory of format 3 keeps that format.

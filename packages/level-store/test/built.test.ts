@@ -11,10 +11,9 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 
 /** Stores a report, lets a worker thread flush it, and prints what is read then. */
 const program = `
-const { BlockDecoder, LevelStore } = await import(process.env.STORE_MODULE);
+const { LevelStore } = await import(process.env.STORE_MODULE);
 const { fragmentFromSamples } = await import("@mon/store");
-const decoder = new BlockDecoder({ inlineBytesMax: 0 });
-await using store = new LevelStore({ directory: process.env.STORE_DIRECTORY, now: Date.now, decoder });
+await using store = new LevelStore({ directory: process.env.STORE_DIRECTORY, now: Date.now });
 await store.open();
 const sample = { name: "a", labels: [], value: 42, kind: 1, flags: 0 };
 await store.write([fragmentFromSamples("h", 1_000, [sample])]);

@@ -1,5 +1,6 @@
-import { Chunk, encodeChunk, Kind } from "@mon/store";
-import { Reducer, SamplePicker } from "@mon/store/driver";
+import { Chunk, encodeChunk, Kind, type Reduction } from "@mon/store";
+import { SamplePicker } from "@mon/store/driver";
+import { CellReducer, type RunSamples } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { Labels, queryRange, type SeriesSource } from "../src/index.ts";
@@ -24,6 +25,12 @@ function chunksOf(random: () => number, resets = 0.01, isMarked = true): Chunk[]
   });
 }
 
+function reduce({ timestampsMs, values }: RunSamples, reduction: Reduction): RunSamples {
+  const reducer = new CellReducer(reduction);
+  reducer.addSamples(timestampsMs, values, 0, values.length);
+  return reducer.take((length) => new Float64Array(length));
+}
+
 function sourceOf(chunks: readonly Chunk[], entries?: number[]): SeriesSource {
   return {
     async *select({ afterMs, untilMs, reduction }) {
@@ -31,8 +38,7 @@ function sourceOf(chunks: readonly Chunk[], entries?: number[]): SeriesSource {
       const [timestampsMs, values, skipped] = [0, 1, 2].map(() => new Float64Array(6 * 240));
       let end = 0;
       for (const chunk of chunks) {
-        const run =
-          entries && reduction ? new Reducer(reduction).read(chunk, 0, range) : chunk.column(0, range);
+        const run = entries && reduction ? reduce(chunk.column(0, range), reduction) : chunk.column(0, range);
         timestampsMs!.set(run.timestampsMs, end);
         values!.set(run.values, end);
         if ("skipped" in run) skipped!.set(run.skipped!, end);

@@ -372,11 +372,6 @@ export class RedisStore implements MetricStore {
     return this.#parts?.caches.use ?? { lookups: 0, hits: 0, bytes: 0 };
   }
 
-  /** @deprecated Use {@link RedisStore.cacheUse}. */
-  get reducedCacheUse(): CacheUse {
-    return this.cacheUse;
-  }
-
   /** Takes three round trips to each server for a page of hosts, and three more for the hosts whose series have changed. */
   async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
     const { mirror } = this.#usable();

@@ -57,7 +57,6 @@ export {
   type ValueLocation,
 } from "./fragment/newest-fragment.ts";
 export { isIntact, type Piece, type PieceName } from "./fragment/piece.ts";
-export { type ReducedRun, Reducer } from "./legacy/reducer.ts";
 export { ColumnBuilder } from "./read/columns.ts";
 export { joinRuns } from "./read/join-runs.ts";
 export { RunJoiner } from "./read/run-joiner.ts";
@@ -77,7 +76,6 @@ export {
 } from "./read/usage.ts";
 export { copySample } from "./sample/copy-sample.ts";
 export { Layout, Layouts } from "./sample/layout.ts";
-export { type FoundSamples, SampleFinder } from "./sample/sample-finder.ts";
 export { SampleFrame, type StrippedSamples, stripValues } from "./sample/sample-frame.ts";
 export { SampleReader, type SampleVisitor } from "./sample/sample-reader.ts";
 export { compareRuns, compareSeries } from "./sample/series-order.ts";

@@ -17,7 +17,6 @@ export {
 export { type ChunkVersion, newestChunkVersion } from "./chunk/format.ts";
 export { type MergedColumn, mergeColumns } from "./chunk/merge-columns.ts";
 export type { ColumnSummary } from "./chunk/summary.ts";
-export * from "./deprecated.ts";
 export { StoreError, type StoreErrorCode } from "./errors.ts";
 export { blockMs, blockStart } from "./fragment/block.ts";
 export { FoldedSum } from "./fragment/folded-sum.ts";

@@ -151,7 +151,7 @@ describe("a sample reader", () => {
   });
 });
 
-describe("sameShape", () => {
+describe("haveSameSeries", () => {
   const fragment = fc.tuple(arbitrarySamples, fc.boolean());
 
   it("holds for two fragments when they differ in values and flags at most", () => {

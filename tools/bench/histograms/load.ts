@@ -1,7 +1,6 @@
 import fs from "node:fs";
 import path from "node:path";
 import { LevelStore } from "@mon/level-store";
-import { newestChunkVersion } from "@mon/store";
 import { TempDirectory } from "../../harness/temp-directory.ts";
 import { sendAll } from "../queries/fleet/load.ts";
 import { diskBytesOf, type LoadCost, loadCost, urlOf } from "../queries/fleet/run.ts";
@@ -46,7 +45,7 @@ async function flushedBytes(original: string): Promise<number> {
   const directory = path.join(temp.path, "store");
   fs.cpSync(original, directory, { recursive: true });
   let nowMs = Date.now();
-  await using store = new LevelStore({ directory, now: () => nowMs, chunkVersion: () => newestChunkVersion });
+  await using store = new LevelStore({ directory, now: () => nowMs });
   await store.open();
   // The journal is flushed when it is half an hour old.
   nowMs += 3_600_000;

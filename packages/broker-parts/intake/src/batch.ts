@@ -57,9 +57,6 @@ export interface ReadBatch {
 /** A report in any of the forms that the intake reads. */
 export type AnyReport = Uint8Array | PlainReport | SlotReport;
 
-/** @deprecated The intake no longer computes digests. */
-export type Digest = (bytes: Uint8Array) => string;
-
 /** Sizes the host cache: one entry per `layoutBytes` of the layout cache's budget, but at least `min` and at most `max`. */
 const cachedHosts = { layoutBytes: 512, min: 4_096, max: 65_536 } as const;
 /**
@@ -110,16 +107,19 @@ export class BatchReader {
 
   /**
    * @param layoutBytesMax - approximate size of the layout cache, in bytes; 0 disables it
-   * @param dictionaries - those of an intake, which its readers share; a digest is deprecated, and ignored
+   * @param dictionaries - those of an intake, which its readers share
    */
-  constructor(rules: IntakeRules, layoutBytesMax = 33_554_432, dictionaries?: HostDictionaries | Digest) {
+  constructor(
+    rules: IntakeRules,
+    layoutBytesMax = 33_554_432,
+    dictionaries: HostDictionaries = new HostDictionaries(layoutBytesMax),
+  ) {
     this.#rules = rules;
     const ranges = new RangeRules(rules.ranges);
     this.#scanner = new RunScanner(rules, ranges);
     this.#cleaner = new ReportCleaner(rules, ranges, this.#pool);
     this.#layouts = new KnownLayouts(layoutBytesMax, rules, ranges);
-    this.#dictionaries =
-      dictionaries instanceof HostDictionaries ? dictionaries : new HostDictionaries(layoutBytesMax);
+    this.#dictionaries = dictionaries;
     this.#checker = new SlotChecker(rules, ranges);
     const hosts = layoutBytesMax / cachedHosts.layoutBytes;
     this.#hosts = new KnownHosts(Math.min(cachedHosts.max, Math.max(cachedHosts.min, hosts)));

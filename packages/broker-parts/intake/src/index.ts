@@ -6,7 +6,7 @@
  */
 
 export { type Clock, monotonicNow, type Timer } from "@mon/base";
-export { BatchReader, type Digest, type ReadBatch } from "./batch.ts";
+export { BatchReader, type ReadBatch } from "./batch.ts";
 export {
   Batcher,
   type BatcherOptions,
@@ -49,7 +49,7 @@ export type { PlainLabel, PlainReport, PlainSample, PlainText, TextRange } from 
 export { type OpenTelemetryMetric, prometheusLabel, prometheusName } from "./prometheus-name.ts";
 export type { Reason, Rejection } from "./reason.ts";
 export type { CheckedSender, RejectionDetail, RejectionEntry, Sender } from "./rejection-entry.ts";
-export { type RejectionGroup, RejectionLog } from "./rejection-log.ts";
+export { RejectionLog } from "./rejection-log.ts";
 export {
   defaultRules,
   type IntakeRules,
@@ -62,4 +62,4 @@ export {
 } from "./rules.ts";
 export { storedOf } from "./stored-fragments.ts";
 export type { TimeJudge } from "./time-judge.ts";
-export type { Passenger, PendingWrite } from "./write-queue.ts";
+export type { PendingWrite } from "./write-queue.ts";

@@ -9,7 +9,7 @@ import {
   writeFragments,
 } from "@mon/store/internal";
 import { keepHosts } from "./allowed-hosts.ts";
-import { type AnyReport, BatchReader, type Digest, type ReadBatch } from "./batch.ts";
+import { type AnyReport, BatchReader, type ReadBatch } from "./batch.ts";
 import { Batcher, type BatcherOptions, defaultBatcherOptions } from "./batcher.ts";
 import type { Collisions } from "./collisions.ts";
 import { attachColumns } from "./columns/attach-columns.ts";
@@ -77,8 +77,6 @@ export interface IntakeDeps {
   /** Whether native histograms may be stored. While that is `pending`, senders are asked to retry. Default true. */
   readonly allowsHistograms?: (() => boolean | "pending") | undefined;
   readonly clock: Clock;
-  /** @deprecated It is ignored, because series are recognised by comparing their bytes. */
-  readonly digest?: Digest;
   /** Called with newly submitted fragments, before they are written. It must not throw or retain their bytes. */
   readonly received?: (fragments: readonly Fragment[]) => void;
   /** Called instead of `received` with the fragments of {@link Intake.forHistory}. */

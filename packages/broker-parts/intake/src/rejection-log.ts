@@ -1,5 +1,5 @@
 import type { HistogramRejection } from "./histograms/histogram-series.ts";
-import { isReason, type Reason, type Rejection } from "./reason.ts";
+import type { Rejection } from "./reason.ts";
 import {
   addAt,
   type RejectionDetail,
@@ -9,23 +9,6 @@ import {
   stillKept,
 } from "./rejection-entry.ts";
 import { RejectionSummary } from "./rejection-summary.ts";
-
-/**
- * Rejections with the same host, reason and metric.
- *
- * @deprecated Use {@link RejectionEntry}.
- */
-export interface RejectionGroup {
-  readonly hostId: string;
-  readonly reason: Reason;
-  /** The metric name. It is empty for rejections of whole reports, and for further metrics of a host that has too many groups. */
-  readonly name: string;
-  count: number;
-  readonly firstMs: number;
-  lastMs: number;
-  /** The message of the last rejection. */
-  message: string;
-}
 
 /** Beyond `namedEntries`, a sender gets only one more entry for each cause and protocol. */
 const limits = { senders: 500, namedEntries: 16, nameLength: 128, messageLength: 300 } as const;
@@ -107,13 +90,6 @@ export class RejectionLog {
   /** Returns the counts since the log was created. */
   totals(): Pick<RejectionEntry, "protocol" | "cause" | "count">[] {
     return [...this.#totals.values()];
-  }
-
-  /** @deprecated Use {@link entries}, which also has the causes that are not a `Reason`. */
-  recent(hostId?: string): Readonly<RejectionGroup>[] {
-    return this.entries().flatMap(({ cause, protocol, address, ...group }) =>
-      isReason(cause) && (hostId === undefined || group.hostId === hostId) ? { ...group, reason: cause } : [],
-    );
   }
 
   #addEntry(entry: RejectionEntry, nowMs: number): void {

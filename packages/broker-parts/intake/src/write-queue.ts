@@ -8,9 +8,6 @@ export interface PendingWrite {
   landed(fate: WriteFate): void;
 }
 
-/** @deprecated Use {@link PendingWrite}. */
-export type Passenger = PendingWrite;
-
 /** Writes that were added together. */
 interface Group {
   readonly writes: readonly PendingWrite[];

@@ -1,4 +1,5 @@
-import { decodeSamples, encodeSamples, type Layout, murmur3 } from "@mon/store";
+import { decodeSamples, encodeSamples } from "@mon/store";
+import { type Layout, murmur3 } from "@mon/store/driver";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";

@@ -6,29 +6,32 @@ function rejection(hostId: string, name: string, message = "expected a number"):
   return { reportIndex: 0, hostId, name, reason: "value_nan", field: "", message };
 }
 
+const entriesOf = (log: RejectionLog, hostId: string) =>
+  log.entries().filter((entry) => entry.hostId === hostId);
+
 it("counts rejections by host and metric, and forgets them an hour after the last one", () => {
   let nowMs = 1_000;
   const log = new RejectionLog(() => nowMs);
   log.add([rejection("a", "x"), rejection("b", "x"), rejection("a", "y")]);
   nowMs = 2_000;
   log.add([rejection("a", "x", "again")]);
-  expect(log.recent("a")).toMatchObject([
-    { name: "x", reason: "value_nan", count: 2, firstMs: 1_000, lastMs: 2_000, message: "again" },
+  expect(entriesOf(log, "a")).toMatchObject([
+    { name: "x", cause: "value_nan", count: 2, firstMs: 1_000, lastMs: 2_000, message: "again" },
     { name: "y", count: 1 },
   ]);
-  expect(log.recent()).toHaveLength(3);
+  expect(log.entries()).toHaveLength(3);
   nowMs = 3_601_000;
-  expect(log.recent()).toMatchObject([{ hostId: "a", name: "x" }]);
+  expect(log.entries()).toMatchObject([{ hostId: "a", name: "x" }]);
 });
 
 it("limits its groups without losing count, and evicts the host that was rejected longest ago", () => {
   const log = new RejectionLog(() => 0);
   log.add(Array.from({ length: 100 }, (_, i) => rejection("a", `metric_${i}`)));
-  expect(log.recent("a")).toHaveLength(17);
-  expect(log.recent("a").at(-1)).toMatchObject({ name: "", count: 84 });
+  expect(entriesOf(log, "a")).toHaveLength(17);
+  expect(entriesOf(log, "a").at(-1)).toMatchObject({ name: "", count: 84 });
   log.add(Array.from({ length: 500 }, (_, i) => rejection(`host-${i}`, "x")));
-  expect(log.recent("a")).toEqual([]);
-  expect(log.recent()).toHaveLength(500);
+  expect(entriesOf(log, "a")).toEqual([]);
+  expect(log.entries()).toHaveLength(500);
 });
 
 function refuse(log: RejectionLog, address: string, cause = "unauthenticated"): void {
@@ -46,7 +49,6 @@ it("sums up thousands of senders under the same five names, and keeps other caus
       .join(" "),
   ).toBe("127.0.0.9=1 a0=2 a1=2 a2=2 a3=2 a4=2 =3990");
   expect(log.totals().map(({ count }) => count)).toEqual([1, 4_000]);
-  expect(log.recent()).toEqual([]);
 });
 
 it("gives the place of an idle sender to a new one", () => {

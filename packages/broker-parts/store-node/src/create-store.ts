@@ -38,7 +38,7 @@ export type StoreDeps = RedisPartDeps & Pick<LevelStoreDeps, "directoryFormat" |
  */
 export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore {
   const limits = limitsOf(config);
-  const { now, logger, chunkVersion = () => 1, directoryFormat = () => formatVersion } = deps;
+  const { now, logger, directoryFormat = () => formatVersion } = deps;
   switch (config.store.kind) {
     case "memory": {
       const store = new MemoryStore({ ...limits, breathe: setImmediate, now });
@@ -59,7 +59,6 @@ export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore
         directory,
         now,
         logger,
-        chunkVersion,
         directoryFormat,
         allowsColumns: deps.allowsColumns ?? (() => true),
         // Short windows would leave the series that are kept longest in thousands of small segments.

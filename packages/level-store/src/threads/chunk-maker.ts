@@ -29,16 +29,6 @@ export class ChunkMaker {
     yield* answer.batches;
   }
 
-  /** @deprecated Use {@link ChunkMaker.recordsOf}. */
-  settle(generation: Generation, wallMs: number): AsyncGenerator<RecordBatch> {
-    return this.recordsOf(generation, wallMs);
-  }
-
-  /** @deprecated Chunks are converted to segments instead of packed, so this leaves them as they are. */
-  async pack(_request: unknown): Promise<{ readonly kind: "left" }> {
-    return { kind: "left" };
-  }
-
   /** Writes a generation to segments. @throws {StoreError} STORE_UNAVAILABLE */
   async flushToSegments(generation: Generation, wallMs: number, output: SegmentOutput): Promise<JobResult> {
     const { closed, memory } = await closedOf(generation, wallMs);

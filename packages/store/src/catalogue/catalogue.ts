@@ -420,11 +420,6 @@ export class Catalogue {
     return seriesList;
   }
 
-  /** @deprecated Use {@link Catalogue.addSeriesList}. */
-  addShape(host: HostState, timestampMs: number, bytes: Uint8Array): HostSeriesList {
-    return this.addSeriesList(host, timestampMs, bytes);
-  }
-
   /**
    * Adds a stored series to a host, or lowers its kind (R4), while a store loads its state. This marks
    * {@link HostState.firstSeenMs} as unknown; a store that knows the value sets it afterwards.

@@ -415,21 +415,6 @@ export class HostState {
         this.unlistedLatest.set(key, this.#sample(number, timestampMs, high, low, flags));
     });
   }
-
-  /** @deprecated Use {@link HostState.seriesLists}. */
-  get shapes(): HostSeriesList[] {
-    return this.seriesLists;
-  }
-
-  /** @deprecated Use {@link HostState.unlistedLatest}. */
-  get settled(): Map<string, LatestSample> {
-    return this.unlistedLatest;
-  }
-
-  /** @deprecated Use {@link HostState.dropSeriesList}. */
-  settle(seriesList: HostSeriesList): void {
-    this.dropSeriesList(seriesList);
-  }
 }
 
 /** Returns the last values in the order of `numbers`, skipping series that have none. */

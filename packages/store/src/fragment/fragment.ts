@@ -21,8 +21,6 @@ export interface Fragment {
   readonly bytes: Uint8Array;
   /** The layout of the bytes, when the producer knows it: then a store need not compare them again. */
   readonly layout?: Layout | undefined;
-  /** @deprecated No store reads it, and the intake no longer sets it. */
-  readonly seriesIdentity?: object | undefined;
   /**
    * The samples of the same series at several timestamps. The fragment then stands for one fragment at each of them, and its other
    * fields describe the first. Only a store with `writesColumns` may be given such a fragment.

@@ -120,11 +120,6 @@ export class NewestFragment {
     return true;
   }
 
-  /** @deprecated Use `NewestFragment.update`. */
-  take(fragment: FragmentContent, kept?: ValueLocation): boolean {
-    return this.update(fragment, kept);
-  }
-
   /** Returns the layout of a fragment; undefined if it has a different series list. */
   #layoutOf(fragment: FragmentContent): Layout | undefined {
     if (this.hasLayoutOf(fragment)) return fragment.layout;

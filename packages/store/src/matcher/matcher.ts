@@ -42,12 +42,6 @@ export interface Condition {
    * cheaper.
    */
   readonly size: number;
-  /**
-   * Whether {@link Condition.test} runs an expression.
-   *
-   * @deprecated Use {@link Condition.size}, which is 0 when it does not.
-   */
-  readonly runs: boolean;
   /** The cost of the last test, in steps. A step is the cost of reading one number in a list. */
   readonly lastCost: number;
   /** @throws {StoreError} STORE_MATCHER_INVALID when an expression takes too long for a string */
@@ -159,7 +153,6 @@ function conditionOf(
         literals: new Set([value]),
         isNegated,
         size: 0,
-        runs: false,
         lastCost: comparisonCost,
         test,
       };
@@ -213,10 +206,6 @@ class ExpressionCondition implements Condition {
 
   get size(): number {
     return this.#expression.size;
-  }
-
-  get runs(): boolean {
-    return this.size > 0;
   }
 
   get lastCost(): number {

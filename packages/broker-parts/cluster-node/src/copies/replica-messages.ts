@@ -13,7 +13,8 @@ import type {
   ReplicaStatusSchema,
 } from "@mon/proto";
 import type { ContentId, HandOverProgress, HeldPartition, PeerReply, Rings } from "@mon/replication";
-import type { HostLatest, HostSeries, Label, LatestSample, Partition, Piece, Series } from "@mon/store";
+import type { HostLatest, HostSeries, Label, LatestSample, Partition, Series } from "@mon/store";
+import type { Piece } from "@mon/store/driver";
 
 /** Converts the status of a reply to its wire form. */
 export function statusMessage(reply: PeerReply<unknown>): MessageInitShape<typeof ReplicaStatusSchema> {
