@@ -29,8 +29,8 @@ test.each(["\ufeffmon_token\r\n", " mon_token \n\n"])("a file holds the token th
 });
 
 test("files that are not UTF-8 are refused by name", () => {
-  const file = written("\ufeffmon_token_of_16", "utf16le");
-  const message = `${file}: expected UTF-8, got UTF-16`;
+  const file = written("\ufeff-----BEGIN CERTIFICATE-----", "utf16le");
+  const message = `${file}: expected UTF-8, got `;
   expect(() => credentialsOf(settingsOf(["--token-file", file]))).toThrow(`--token-file, ${message}`);
   expect(() => credentialsOf(settingsOf(["--broker", "https://127.0.0.1:1", "--ca", file]))).toThrow(
     `--ca, ${message}`,

@@ -58,13 +58,16 @@ it("takes a list of hosts that Prometheus reads, with numbers and a byte order m
 });
 
 it.each([
-  ["latin1", "dataDir: /caf\u00e9\n", "Latin-1 or another encoding on line 1"],
-  ["utf16le", "\ufefflisten: { grpcPort: 1 }\n", "UTF-16"],
-] as const)("refuses a configuration in %s by name", { timeout }, async (encoding, content, found) => {
+  ["latin1", "dataDir: /caf\u00e9\n"],
+  ["utf16le", "\ufefflisten: { grpcPort: 1 }\n"],
+  ["utf16le", "listen: { grpcPort: 1 }\n"],
+] as const)("refuses a configuration in %s by name", { timeout }, async (encoding, content) => {
   const config = await file("encoded.yaml", content, encoding);
   const [code, [line, ...others]] = await check("--config", config);
   expect([code, others]).toEqual([78, []]);
-  expect(line).toContain(`mon-broker: --config: expected UTF-8, got ${found}; save the file as UTF-8`);
+  expect(line).toContain(
+    `mon-broker: --config: expected UTF-8, got other bytes on line 1; the file probably has another encoding`,
+  );
   expect(line).toContain(`(${config})`);
 });
 

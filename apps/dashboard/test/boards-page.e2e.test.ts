@@ -134,6 +134,11 @@ it("imports a dashboard on a phone, lists what is left out, and keeps titles and
   );
   const page = await site.open("#/boards", { viewport: { width: 390, height: 800 } });
   await press(page, "Import from Grafana");
+  const latin1 = Buffer.from('{"title":"café"}', "latin1");
+  await page
+    .locator("[type=file]")
+    .setInputFiles({ name: "b.json", mimeType: "application/json", buffer: latin1 });
+  await page.getByText("b.json probably has another encoding").waitFor();
   await page.locator("[type=file]").setInputFiles({ name: "a.json", mimeType: "application/json", buffer });
   expect(await page.getByRole("list", { name: "Panels left out" }).textContent()).toBe(`type text${title}`);
   await press(page, "Import");

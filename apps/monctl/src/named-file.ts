@@ -9,12 +9,12 @@ import { MonctlError } from "./errors.ts";
  * @throws {MonctlError} MONCTL_USAGE when it cannot be read, or is not UTF-8
  */
 export async function readTextFile(field: string, file: string): Promise<string> {
-  return decoded(field, await readBytes(field, file), textOf);
+  return decoded(field, file, await readBytes(field, file), textOf);
 }
 
 /** Reads a PEM file of certificates or a key. It throws the same errors as {@link readTextFile}. */
 export async function readPemFile(field: string, file: string): Promise<Buffer> {
-  return decoded(field, await readBytes(field, file), pemOf);
+  return decoded(field, file, await readBytes(field, file), pemOf);
 }
 
 async function readBytes(field: string, file: string): Promise<Buffer> {
@@ -26,12 +26,13 @@ async function readBytes(field: string, file: string): Promise<Buffer> {
   });
 }
 
-function decoded<T>(field: string, bytes: Buffer, decode: (bytes: Buffer) => T): T {
+function decoded<T>(field: string, file: string, bytes: Buffer, decode: (bytes: Buffer) => T): T {
   try {
     return decode(bytes);
   } catch (cause) {
     if (!(cause instanceof EncodingError)) throw cause;
     const { found, hint } = cause;
-    throw new MonctlError("MONCTL_USAGE", `expected ${field} to be UTF-8, got ${found}`, { hint, cause });
+    const name = field === file ? file : `${field}, ${file}`;
+    throw new MonctlError("MONCTL_USAGE", `${name}: expected UTF-8, got ${found}`, { hint, cause });
   }
 }

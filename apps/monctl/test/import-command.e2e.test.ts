@@ -49,14 +49,11 @@ async function countOf(selector: string): Promise<number> {
 }
 
 describe("files", () => {
-  it("are recognised by their content, also compressed, in UTF-16 and on standard input", async () => {
+  it("are recognised by their content, also compressed, with a byte order mark and on standard input", async () => {
     const files = [
       await fileOf("1", gzipSync(lineOf({ __name__: "file" }, [nowMs - 1_000]))),
       await fileOf("2", `file 1 ${nowMs - 2_000}\n`),
-      await fileOf(
-        "3",
-        Buffer.from(`\ufeffReport 2026\r\ntime\tfile\r\n${nowMs - 3_000}\t1,5\r\n`, "utf16le"),
-      ),
+      await fileOf("3", Buffer.from(`\ufeffReport 2026\r\ntime\tfile\r\n${nowMs - 3_000}\t1,5\r\n`)),
     ];
     const stdin = `file 1 ${nowMs / 1_000}\n# EOF\n`;
     const { code, stdout } = await runToEnd(["import", ...files, "-", "--label", "job=x", "--json"], {
@@ -118,15 +115,26 @@ describe("files", () => {
     ["csv", `time,room,gbk_csv\n${nowMs},ROOM,1\n`],
     ["prom", `gbk_prom{room="ROOM"} 1 ${nowMs}\n`],
     ["jsonl", lineOf({ __name__: "gbk_jsonl", room: "ROOM" }, [nowMs])],
-  ])("in GBK are imported with the encoding that the error suggests: %s", async (format, text) => {
+  ])("in GBK are imported with the option that the error names: %s", async (format, text) => {
     const file = await fileOf(
       `gbk.${format}`,
       Buffer.from(text.replace("ROOM", "\xbb\xfa\xb7\xbf"), "latin1"),
     );
     expect((await run("import", file, "--encoding", "utf-8")).stderr).toContain("it is not valid utf-8");
-    const [advice] = /--encoding \S+/.exec((await run("import", file)).stderr)!;
-    expect((await run("import", file, ...advice.split(" "))).code).toBe(0);
+    expect((await run("import", file)).stderr).toContain("another encoding: name it with --encoding");
+    expect((await run("import", file, "--encoding", "gbk")).code).toBe(0);
     expect(await countOf(`gbk_${format}{room="机房"}`)).toBe(1);
+  });
+
+  it.each([
+    ["marked", "\ufeff"],
+    ["unmarked", ""],
+  ])("in UTF-16 are imported only with --encoding: %s", async (name, mark) => {
+    const file = await fileOf(`${name}.csv`, Buffer.from(`${mark}time,${name}\n${nowMs},1\n`, "utf16le"));
+    const { code, stderr } = await run("import", file);
+    expect([code, stderr]).toEqual([2, expect.stringMatching(/marked\.csv: .*another encoding.*--encoding/)]);
+    expect((await run("import", file, "--encoding", "utf-16le")).code).toBe(0);
+    expect(await countOf(name)).toBe(1);
   });
 
   it("are not imported at all if a line is malformed", async () => {

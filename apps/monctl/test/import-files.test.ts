@@ -2,7 +2,6 @@ import { bitsOf, type SeriesSamples, staleMarkerBits } from "@mon/prometheus/for
 import { readExposition } from "@mon/prometheus/internal";
 import { describe, expect, it } from "vitest";
 import { type CsvOptions, openCsv } from "../src/import/csv/csv-file.ts";
-import { encodingAdvice } from "../src/import/encoding-advice.ts";
 import { formatSeries } from "../src/selector.ts";
 
 const nowMs = Date.parse("2026-12-27T12:00:00Z");
@@ -350,26 +349,4 @@ describe("Prometheus and OpenMetrics text", () => {
   ])("names the line of %j", async (line, problem) => {
     await expect(read(`a 1 1798137000\n${line}`)).rejects.toThrow(problem);
   });
-});
-
-it.each([
-  ["gbk", "温度", "cec2b6c8"],
-  ["gbk", "北京", "b1b1bea9"],
-  ["gbk", "CPU使用率 机房", "435055cab9d3c3c2ca20bbfab7bf"],
-  ["gbk", "深圳 温度", "c9eedbda20cec2b6c8"],
-  ["big5", "溫度 機房", "b7c5abd720bef7a9d0"],
-  ["shift_jis", "温度 サーバー", "89b79378208354815b836f815b"],
-  ["euc-kr", "서버실 온도 습도 전력 사용량", "bcadb9f6bdc720bfc2b5b520bdc0b5b520c0fcb7c220bbe7bfebb7ae"],
-  ["windows-1251", "Температура", "d2e5ecefe5f0e0f2f3f0e0"],
-  ["windows-1252", "Größe", "4772f6df65"],
-  ["windows-1252", "Zürich °C", "5afc7269636820b043"],
-  ["windows-1252", "é", "e9"],
-])("suggests the encoding %s first for %s", async (name, text, hex) => {
-  const content = Buffer.concat([
-    Buffer.from("time,"),
-    Buffer.from(hex, "hex"),
-    Buffer.from("\n1798137000,1"),
-  ]);
-  const [first] = (await encodingAdvice(chunksOf(content), 1_000)).split(", or ");
-  expect(first).toBe(`use --encoding ${name} if "${text}" is right`);
 });

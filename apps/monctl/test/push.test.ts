@@ -91,11 +91,13 @@ describe("a file of reports", () => {
       }
       return await collect(readReports(bytes()));
     };
-    await expect(inEncoding("utf16le", line("a"))).rejects.toThrow("expected reports in UTF-8, got UTF-16");
-    await expect(inEncoding("latin1", "[", line("é"), "]")).rejects.toThrow("encoding on line 2");
+    await expect(inEncoding("utf16le", line("a"))).rejects.toThrow(
+      "expected reports in UTF-8, got other bytes",
+    );
+    await expect(inEncoding("latin1", "[", line("é"), "]")).rejects.toThrow("other bytes on line 2");
     expect(hostsOf(await inEncoding("latin1", line("a"), line("é"), line("b")))).toEqual([
       "a",
-      expect.stringContaining("line 2: expected UTF-8, got Latin-1"),
+      expect.stringContaining("line 2: expected UTF-8, got other bytes"),
       "b",
     ]);
   });

@@ -1,7 +1,7 @@
-import { oddityOf, textOf } from "@mon/config-file/text";
-import { parseYaml } from "@mon/config-file/yaml";
+import { textOf } from "@mon/config-file/text";
+import { explainYamlError, parseYaml, stringScalars } from "@mon/config-file/yaml";
 import { type AddressRefusal, type HostListProblem, type ListedHost, readHostList } from "@mon/hostmgr/hosts";
-import { type Document, isNode, isSeq, LineCounter, type SchemaOptions } from "yaml";
+import { type Document, isNode, isSeq } from "yaml";
 
 /** An invalid part of a file of hosts. */
 export interface HostFileProblem extends HostListProblem {
@@ -20,8 +20,6 @@ export interface HostFileReading {
 
 /** The size limit for YAML, whose parsing blocks the event loop for several hundred milliseconds per megabyte. */
 const yamlBytesMax = 1_048_576;
-/** YAML options that parse every scalar as a string, even if it looks like a number. Only null is recognised. */
-const texts = { schema: "failsafe", customTags: ["null"], merge: true } satisfies SchemaOptions;
 
 /**
  * Reads a file of hosts in JSON or YAML. Numbers and booleans are read as strings. Invalid labels, targets and entries are
@@ -67,12 +65,11 @@ function withTexts(json: string): string {
 }
 
 function readYaml(text: string, refusalOf: AddressRefusal | undefined): HostFileReading {
-  const lines = new LineCounter();
-  const document = parseYaml(text, { ...texts, lineCounter: lines });
+  const { document, lines } = parseYaml(text, stringScalars);
   const lineOf = (offset: number): number => lines.linePos(offset).line;
   const broken = document.errors.find(({ code }) => code !== "DUPLICATE_KEY");
   if (broken !== undefined) {
-    const reason = oddityOf(text) ?? { value: `"${broken.message}"`, line: lineOf(broken.pos[0]) };
+    const reason = explainYamlError(text, lines, broken);
     return invalid("YAML", reason.value, reason.line);
   }
   let value: unknown;

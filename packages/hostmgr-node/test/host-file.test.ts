@@ -128,7 +128,7 @@ describe("a file of hosts", () => {
   it.each([
     ["empty", "", "expected a list of hosts, got nothing"],
     ["half written", "- host", "line 1: expected a mapping, got a string"],
-    ["in another encoding", "\ufeff- hostId: a", "expected UTF-8, got UTF-16"],
+    ["in another encoding", "\ufeff- hostId: a", "expected UTF-8, got other bytes on line 1"],
     ["no YAML", "- hostId: [a\n", "HOST_IO_BAD_FILE"],
     ["a list with a slip", "- hostid: a\n", 'got "hostid"'],
     ["a bomb of aliases", bomb(), "HOST_IO_BAD_FILE"],

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { type FileHandle, open, readFile, rename, rm } from "node:fs/promises";
+import { type FileHandle, open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { syncDirectory } from "@mon/base/node";
+import { replaceFile } from "@mon/base/internal";
 import { RaftError } from "@mon/raft/storage";
 import { getInteger, putInteger, viewOf } from "./bytes.ts";
 import { corrupt, isMissing } from "./failure.ts";
@@ -75,7 +75,7 @@ export class HighWaterFile {
       slot = newestSlotOf(bytes, path);
     } else {
       if (!mayBeNew) throw corrupt(`${path}: the file is missing beside the log`);
-      slot = await make(directory, path);
+      slot = await make(path);
     }
     const highWater = new HighWaterFile(await open(path, "r+"), slot, onFailure);
     // The invalid or older slot is written first.
@@ -126,22 +126,12 @@ export class HighWaterFile {
   }
 }
 
-async function make(directory: string, path: string): Promise<Slot> {
+async function make(path: string): Promise<Slot> {
   // Two bits of each byte are set, so that no single flipped bit makes a zero.
   const slot = { sequence: 0, mark: randomBytes(markBytes).map((byte) => byte | 0x81) };
   const bytes = new Uint8Array(fileBytes);
   for (const at of slotOffsets) bytes.set(encodeSlot(slot), at);
-  const temporary = `${path}.tmp`;
-  await rm(temporary, { force: true });
-  const file = await open(temporary, "wx");
-  try {
-    await file.writeFile(bytes);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(temporary, path);
-  await syncDirectory(directory);
+  await replaceFile(path, bytes, { mode: 0o666 });
   return slot;
 }
 

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
+import { replaceFile } from "@mon/base/internal";
 import type { Target } from "@mon/prometheus-config";
-import { replaceFile } from "@mon/runtime/internal";
 
 /** One target of a host. */
 export type KnownHost = Pick<Target, "hostId" | "jobName" | "labels">;
@@ -61,6 +61,6 @@ export class KnownHosts {
 
   async #write(): Promise<void> {
     this.#isWriteQueued = false;
-    await replaceFile(this.#file, this.#text, false);
+    await replaceFile(this.#file, this.#text, { isSynced: false });
   }
 }

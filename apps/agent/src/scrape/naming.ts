@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
+import { replaceFile } from "@mon/base/internal";
 import { labelsKey, type Target } from "@mon/prometheus-config";
-import { replaceFile } from "@mon/runtime/internal";
 import type { ClaimAnswer } from "../claims/claimant.ts";
 import type { Settings } from "../settings.ts";
 import { storedLabels } from "./series-labels.ts";
@@ -71,8 +71,7 @@ export class Naming {
     this.#added = addedLabels;
     const { file, onError } = this.#deps;
     const text = JSON.stringify({ format: 1, addedLabels });
-    if (file !== undefined)
-      this.#writing = this.#writing.then(() => replaceFile(file, text, true)).catch(onError);
+    if (file !== undefined) this.#writing = this.#writing.then(() => replaceFile(file, text)).catch(onError);
     return this.#key !== before;
   }
 

@@ -1,3 +1,4 @@
+import { textOf } from "@mon/config-file/text";
 import { type Board, type BoardOmission, BoardService } from "@mon/proto";
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
@@ -11,6 +12,16 @@ import { Checkbox, TextArea, TextField } from "../ui/fields.tsx";
 import { Loading, Notice } from "../ui/states.tsx";
 import { boardPath, NAME_LENGTH_MAX } from "./board.ts";
 import { messages } from "./messages.ts";
+
+/** Decodes a file strictly. `File.text` would silently replace the characters of another encoding. */
+async function readText(file: File, notUtf8: string): Promise<string> {
+  const bytes = new Uint8Array(await file.arrayBuffer());
+  try {
+    return textOf(bytes);
+  } catch (cause) {
+    throw new Error(notUtf8, { cause });
+  }
+}
 
 /** Reads a Grafana dashboard or an exported board, shows what would be left out, and then stores the board. */
 export function ImportDialog({
@@ -33,7 +44,10 @@ export function ImportDialog({
   const [replaced, setReplaced] = useState<number>();
   const { data, error, isLoading } = useQuery(
     file === undefined ? pasted.trim() || null : `${file.name} ${file.size} ${file.lastModified}`,
-    async (signal) => client.convertGrafanaDashboard({ json: (await file?.text()) ?? pasted }, { signal }),
+    async (signal) => {
+      const json = file === undefined ? pasted : await readText(file, t.notUtf8(file.name));
+      return await client.convertGrafanaDashboard({ json }, { signal });
+    },
     { intervalMs: null, debounceMs: 200 },
   );
   const name = (typedName ?? data?.name ?? "").trim();

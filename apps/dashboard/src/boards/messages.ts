@@ -58,6 +58,8 @@ const en = {
   importGrafana: "Import from Grafana",
   import: "Import",
   chooseFile: "Choose a file…",
+  notUtf8: (name: string): string =>
+    `${name} probably has another encoding than UTF-8, such as UTF-16 or GBK. Save it as UTF-8.`,
   importHint: "A Grafana dashboard with Prometheus queries, or an exported board",
   pasteJson: "Or paste the JSON",
   notConverted: "The dashboard cannot be converted",
@@ -141,6 +143,7 @@ export const messages: Catalogue<typeof en> = {
     importGrafana: "从 Grafana 导入",
     import: "导入",
     chooseFile: "选择文件…",
+    notUtf8: (name) => `${name} 可能不是 UTF-8 编码（例如 UTF-16 或 GBK）。请将其另存为 UTF-8。`,
     importHint: "使用 Prometheus 查询的 Grafana 仪表板，或导出的看板",
     pasteJson: "或粘贴 JSON",
     notConverted: "无法转换此仪表板",

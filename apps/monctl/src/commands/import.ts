@@ -76,7 +76,7 @@ export function addImport(program: Command, choose: Choose): void {
     .addOption(
       ofFiles(
         "--encoding <name>",
-        "their encoding, such as gbk or windows-1252, unless it is UTF-8 or UTF-16",
+        "their encoding, such as utf-16le, gbk or windows-1252, unless it is UTF-8",
       ),
     )
     .addOption(ofFiles("--metric <name>", "CSV: the metric's name, if the file does not have it"))

@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto";
-import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { replaceFile } from "@mon/base/internal";
 import type { Context } from "../context.ts";
 import type { TimeRange } from "./series-filters.ts";
 import type { Step } from "./source.ts";
@@ -83,8 +84,7 @@ export class CheckpointFile {
     const saved: SavedCheckpoint = { version, range, position, fraction, ...counts };
     try {
       await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-      await writeFile(`${path}.next`, JSON.stringify(saved), { mode: 0o600 });
-      await rename(`${path}.next`, path);
+      await replaceFile(path, JSON.stringify(saved), { isSynced: false });
       this.#state = "present";
     } catch (error) {
       this.#state = "failed";

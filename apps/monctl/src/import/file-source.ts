@@ -4,8 +4,7 @@ import type { Context } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { formatNumber } from "../units.ts";
 import { type CsvOptions, openCsv } from "./csv/csv-file.ts";
-import { encodingAdvice } from "./encoding-advice.ts";
-import { contentOf, type InputFile } from "./input-file.ts";
+import { contentOf, encodingRemedy, type InputFile } from "./input-file.ts";
 import { type CountFiltered, type TimeRange, within } from "./series-filters.ts";
 import type { ImportSource, Step, Survey, TakeStep } from "./source.ts";
 import { emptyTotals } from "./totals.ts";
@@ -56,7 +55,7 @@ export class FileSource implements ImportSource {
     for (const file of files)
       readers.set(
         file,
-        await readerOf(context, file, options).catch((error: unknown) => rethrow(context, file, error)),
+        await readerOf(context, file, options).catch((error: unknown) => rethrow(file, error)),
       );
     return new FileSource(context, readers, range);
   }
@@ -127,7 +126,7 @@ export class FileSource implements ImportSource {
       try {
         yield* within(read(filtered), this.#range, filtered);
       } catch (error) {
-        await rethrow(this.#context, file, error);
+        rethrow(file, error);
       }
     }
   }
@@ -161,14 +160,9 @@ function formatOf(name: string, head: string): FileFormat {
   return isText ? "prometheus" : "csv";
 }
 
-/** Rethrows malformed input as a usage error that names the file and, if its bytes are not UTF-8, its likely encoding. */
-async function rethrow({ stop }: Context, file: InputFile, error: unknown): Promise<never> {
+/** Rethrows malformed input as a usage error that names the file. */
+function rethrow(file: InputFile, error: unknown): never {
   if (!(error instanceof MalformedInput)) throw error;
-  const parts = [`${file.name}: ${error.message}`];
-  if (/\b(not|in) UTF-8/.test(error.message)) {
-    const advice = encodingAdvice(contentOf(file, undefined, stop), lineBytesMax);
-    // A further defect later in the file must not hide the first one.
-    parts.push(await advice.catch(() => "name its encoding with --encoding"));
-  }
-  throw new MonctlError("MONCTL_USAGE", parts.join("; "), { cause: error });
+  const remedy = /\b(not|in) UTF-8/.test(error.message) ? `; ${encodingRemedy}` : "";
+  throw new MonctlError("MONCTL_USAGE", `${file.name}: ${error.message}${remedy}`, { cause: error });
 }

@@ -72,10 +72,15 @@ export async function openInput(
   }
 }
 
+/** The end of every error about the encoding of an imported file. */
+export const encodingRemedy =
+  "the file probably has another encoding: name it with --encoding, such as utf-16le, gbk or windows-1252, or save the file as UTF-8";
+
 /**
- * The content of a file as UTF-8. Compression and UTF-16 are recognised by the first bytes.
+ * Yields the content of a file as UTF-8. Compression is recognised by the first bytes. Without an encoding the bytes pass
+ * unchanged, and the reader of the format validates them, so that its error names the line.
  *
- * @param encoding - the encoding of a file without a byte order mark, if it is not UTF-8
+ * @param encoding - the value of `--encoding`; it does not apply to a file with the byte order mark of UTF-8
  * @throws {MalformedInput}
  */
 export async function* contentOf(
@@ -86,9 +91,20 @@ export async function* contentOf(
   let decoder: TextDecoder | undefined;
   let isFirst = true;
   for await (const chunk of decompressed(file, signal)) {
-    if (isFirst) decoder = decoderFor(chunk, encoding);
+    if (isFirst && (beginsWith(chunk, signatures.zip) || beginsWith(chunk, signatures.xls)))
+      throw new MalformedInput(
+        "it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive",
+      );
+    if (isFirst && encoding !== undefined && !beginsWith(chunk, signatures.utf8))
+      decoder = new TextDecoder(encoding, { fatal: true });
+    const text = decoder === undefined ? chunk : decode(decoder, chunk);
+    // UTF-16 can be valid UTF-8 with NULs. Only the start is checked, because the value of a label may have a NUL.
+    if (isFirst && text.subarray(0, 1_024).includes(0))
+      throw new MalformedInput(
+        `expected JSON lines, Prometheus text or CSV, got NUL bytes; ${encodingRemedy}`,
+      );
     isFirst = false;
-    yield decoder === undefined ? chunk : decode(decoder, chunk);
+    yield text;
   }
   if (decoder !== undefined) yield decode(decoder, undefined);
 }
@@ -98,9 +114,7 @@ function decode(decoder: TextDecoder, chunk: Buffer | undefined): Buffer {
   try {
     return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
   } catch {
-    throw new MalformedInput(
-      `it is not valid ${decoder.encoding}: import it without --encoding to get a suggestion`,
-    );
+    throw new MalformedInput(`it is not valid ${decoder.encoding}; ${encodingRemedy}`);
   }
 }
 
@@ -121,24 +135,6 @@ async function* decompressed({ path }: InputFile, signal: AbortSignal): AsyncGen
         : `its ${compression} compression is damaged or cut off: ${message}`,
     );
   }
-}
-
-/** Chooses a decoder from the first bytes of a file. @returns undefined for UTF-8 */
-function decoderFor(head: Buffer, encoding: string | undefined): TextDecoder | undefined {
-  if (beginsWith(head, signatures.zip) || beginsWith(head, signatures.xls))
-    throw new MalformedInput(
-      "it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive",
-    );
-  if (head[0] === 0xff && head[1] === 0xfe) return new TextDecoder("utf-16le");
-  if (head[0] === 0xfe && head[1] === 0xff) return new TextDecoder("utf-16be");
-  if (encoding !== undefined && !beginsWith(head, signatures.utf8))
-    return new TextDecoder(encoding, { fatal: true });
-  // All supported formats start with ASCII characters, and in UTF-16 every other byte of those is zero.
-  if (head.length >= 4 && head[0] !== 0 && head[1] === 0 && head[3] === 0) return new TextDecoder("utf-16le");
-  if (head.length >= 4 && head[0] === 0 && head[1] !== 0 && head[2] === 0) return new TextDecoder("utf-16be");
-  if (head.subarray(0, 1_024).includes(0))
-    throw new MalformedInput("expected JSON lines, Prometheus text or CSV, got binary data");
-  return undefined;
 }
 
 function beginsWith(bytes: Buffer, signature: Buffer): boolean {

@@ -1,8 +1,5 @@
-import { type IncomingMessage, request as plainRequest } from "node:http";
-import { request as secureRequest } from "node:https";
-import { urlToHttpOptions } from "node:url";
-import { decodedBody } from "@mon/http-client";
-import { handshakeOptions } from "@mon/http-client/internal";
+import type { IncomingMessage } from "node:http";
+import { decodedBody, failureText, HttpClient } from "@mon/http-client";
 import { MonctlError } from "../errors.ts";
 
 /** The address and credentials of the source server. */
@@ -85,19 +82,20 @@ export async function requestSource(
       `${shownUrl(url)}: ${access.secrets.reduce((text, secret) => text.replaceAll(secret, "***"), problem)}`,
       status,
     );
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const options = {
+  const tls = { ca: access.ca && { text: access.ca.toString() } };
+  const silence = new AbortController();
+  const giveUp = (): void => silence.abort(new Error(`no response for ${silenceMsMax / 1_000} s`));
+  const timer = setTimeout(giveUp, silenceMsMax);
+  const response = await new HttpClient({ tls, followsRedirects: false })
+    .request(url, {
       method: body === undefined ? "GET" : "POST",
       headers: { "user-agent": "monctl", ...headers, ...access.headers },
-      ...(url.protocol === "https:" && handshakeOptions(urlToHttpOptions(url).hostname!, { ca: access.ca })),
-      timeout: silenceMsMax,
-      signal,
-    };
-    const request = (url.protocol === "https:" ? secureRequest : plainRequest)(url, options, resolve);
-    request.on("timeout", () => request.destroy(new Error(`no response for ${silenceMsMax / 1_000} s`)));
-    request.on("error", (error: NodeJS.ErrnoException) => reject(failed(connectionProblem(error))));
-    request.end(body);
-  });
+      body,
+      signal: AbortSignal.any([signal, silence.signal]),
+    })
+    .catch((error: NodeJS.ErrnoException) => Promise.reject(failed(connectionProblem(error))))
+    .finally(() => clearTimeout(timer));
+  response.setTimeout(silenceMsMax, giveUp);
   const chunks = chunksOf(response, (error) => failed(`the response was cut off: ${error.message}`));
   const {
     statusCode = 0,
@@ -125,9 +123,9 @@ async function* chunksOf(
   }
 }
 
-function connectionProblem({ code = "", message }: NodeJS.ErrnoException): string {
-  const problem = message.trim() || code;
-  return /CERT|VERIFY/.test(code)
+function connectionProblem(error: NodeJS.ErrnoException): string {
+  const problem = failureText(error).trim();
+  return /CERT|VERIFY/.test(error.code ?? "")
     ? `${problem}; name the authority that signed its certificate with --from-ca`
     : problem;
 }

@@ -1,5 +1,4 @@
 import { parseYaml } from "@mon/config-file/yaml";
-import { LineCounter } from "yaml";
 import type { ConfigEntry } from "./config-entry.ts";
 import type { Render } from "./notification-templates.ts";
 
@@ -71,7 +70,7 @@ function decoded(text: string): unknown {
 
 function decodedYaml(text: string): unknown {
   try {
-    const document = parseYaml(text, { lineCounter: new LineCounter() });
+    const { document } = parseYaml(text);
     const value: unknown = document.errors.length === 0 ? document.toJS({ maxAliasCount: 0 }) : null;
     return value === null || typeof value === "string" ? text : value;
   } catch {

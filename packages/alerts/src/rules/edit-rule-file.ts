@@ -2,7 +2,7 @@ import { formatDuration } from "@mon/base";
 import { InvalidInputError } from "@mon/base/internal-errors";
 import { hasPrometheusRule } from "@mon/config-file/internal";
 import { parseYaml } from "@mon/config-file/yaml";
-import { Document, isCollection, LineCounter } from "yaml";
+import { Document, isCollection } from "yaml";
 import type { NamedText, Rule, RuleGroup } from "./rule.ts";
 import { parseRuleFile } from "./rule-file.ts";
 
@@ -35,9 +35,7 @@ export function editRuleFile(text: string, { group, previous, rule }: RuleEdit):
     throw new InvalidInputError(`the group ${group} already has this rule`);
 
   const document: Document =
-    groups.length === 0
-      ? new Document({ groups: [] })
-      : parseYaml(text, { lineCounter: new LineCounter(), merge: true });
+    groups.length === 0 ? new Document({ groups: [] }) : parseYaml(text, { merge: true }).document;
   const isObject = document.get("kind") === "PrometheusRule" && document.errors.length === 0;
   if (groups.length > 0 && !isObject && hasPrometheusRule(text))
     throw new InvalidInputError(

@@ -1,5 +1,4 @@
-import { oddityOf } from "@mon/config-file/text";
-import { parseYaml } from "@mon/config-file/yaml";
+import { oddityOf, parseYaml } from "@mon/config-file/yaml";
 import { parseNumber } from "@mon/promql";
 import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, Scalar } from "yaml";
 import { parseStrictDuration } from "./duration.ts";
@@ -37,7 +36,7 @@ export class YamlFile {
   readonly #found = new Map<string, Problem>();
   readonly #members = new Map<ParsedNode, readonly Member[]>();
   readonly #text: string;
-  readonly #lines = new LineCounter();
+  readonly #lines: LineCounter = new LineCounter();
   readonly #document: Document.Parsed | undefined;
 
   constructor(text: string) {
@@ -46,7 +45,7 @@ export class YamlFile {
       this.#add(0, `expected at most ${charactersMax} characters, got ${text.length}`);
       return;
     }
-    this.#document = parseYaml(text, { lineCounter: this.#lines, merge: true });
+    ({ document: this.#document, lines: this.#lines } = parseYaml(text, { merge: true }));
     const { errors, contents } = this.#document;
     // A repeated key does not keep the rest of the file from being checked.
     const isReadable = errors.every(({ code }) => code === "DUPLICATE_KEY");

@@ -147,7 +147,7 @@ it("keeps the last valid rules of a file that has a problem, and says where it i
   expect(files.problems).toEqual([expect.stringContaining("its last valid rules stay in force: 1:")]);
   await writeFile(file, "groups: [{name: Büro}]", "latin1");
   await files.read();
-  expect(files.problems).toEqual([expect.stringContaining("expected UTF-8, got Latin-1")]);
+  expect(files.problems).toEqual([expect.stringContaining("expected UTF-8, got other bytes")]);
   await writeFile(file, "groups: [{}, {name: b, limit: x}]");
   await files.read();
   expect(files.problems).toEqual([expect.stringContaining(": 1:10: "), expect.stringContaining(": 1:31: ")]);

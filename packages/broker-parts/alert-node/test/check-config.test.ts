@@ -21,7 +21,7 @@ it("finds each problem of rule files and of the body template, and accepts a rul
   expect(problems.map(({ source, value }) => `${path.basename(source)} ${value}`)).toEqual([
     "a.yaml:1:10 groupname must not be empty",
     'a.yaml:1:31 expected a whole number, got "x"',
-    "b.yaml Latin-1 or another encoding on line 1",
+    "b.yaml other bytes on line 1",
     "body can't evaluate field EndAt in type template.Alert",
   ]);
 });

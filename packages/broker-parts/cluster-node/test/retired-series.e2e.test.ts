@@ -1,5 +1,6 @@
 /** The simulation of the cluster has stores in memory. This test replicates between embedded stores whose series retire at once. */
 import { join } from "node:path";
+import { TokenBucket } from "@mon/base";
 import { LevelStore } from "@mon/level-store";
 import {
   CatalogueServer,
@@ -8,7 +9,6 @@ import {
   PartitionHandoff,
   ReplicaServer,
   RingView,
-  TokenBucket,
   UnionCatalogue,
   UnionReader,
 } from "@mon/replication";

@@ -1,3 +1,5 @@
+import { editDistance } from "@mon/base";
+
 /** Longer names get no suggestions: they are unlikely to be typing errors, and the comparison is quadratic. */
 const nameLengthMax = 64;
 const suggestionsMax = 3;
@@ -82,7 +84,7 @@ function isAlike(word: string, other: string): boolean {
   if (synonyms.get(word)?.includes(other) === true) return true;
   const [short, long] = word.length < other.length ? [word, other] : [other, word];
   if (short.length >= 3 && long.startsWith(short)) return true;
-  return word.length >= 5 && long.length - short.length <= 1 && editDistance(word, other) <= 1;
+  return word.length >= 5 && long.length - short.length <= 1 && editDistance(word, other, 2) <= 1;
 }
 
 function wordsOf(name: string): string[] {
@@ -97,29 +99,11 @@ function lastPart(name: string): string {
 /** Edits between two names, without regard to case and separators; infinite when their lengths differ by more than two. */
 function typingErrors(name: string, known: string): number {
   const [a, b] = [folded(name), folded(known)];
-  return Math.abs(a.length - b.length) > 2 ? Number.POSITIVE_INFINITY : editDistance(a, b);
+  return Math.abs(a.length - b.length) > 2
+    ? Number.POSITIVE_INFINITY
+    : editDistance(a, b, Number.POSITIVE_INFINITY);
 }
 
 function folded(name: string): string {
   return name.replaceAll(/[._-]/g, "").toLowerCase();
-}
-
-/** Optimal string alignment: insertions, deletions, substitutions and swaps of neighbours. */
-function editDistance(a: string, b: string): number {
-  let beforePrevious: number[] = [];
-  let previous = Array.from({ length: b.length + 1 }, (_, j) => j);
-  for (let i = 1; i <= a.length; i++) {
-    const current = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const replaced = previous[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1);
-      let distance = Math.min(previous[j]! + 1, current[j - 1]! + 1, replaced);
-      if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]) {
-        distance = Math.min(distance, beforePrevious[j - 2]! + 1);
-      }
-      current.push(distance);
-    }
-    beforePrevious = previous;
-    previous = current;
-  }
-  return previous[b.length]!;
 }

@@ -1,7 +1,6 @@
 import { shownName } from "@mon/config-file";
-import { oddityOf } from "@mon/config-file/text";
-import { parseYaml } from "@mon/config-file/yaml";
-import { isAlias, isMap, isScalar, isSeq, LineCounter, type Pair, type ParsedNode } from "yaml";
+import { explainYamlError, parseYaml } from "@mon/config-file/yaml";
+import { isAlias, isMap, isScalar, isSeq, type LineCounter, type Pair, type ParsedNode } from "yaml";
 import { reservedNames } from "./reserved-names.ts";
 
 /** A value in a YAML text and the line it stands on. */
@@ -40,16 +39,11 @@ export function readYaml(text: string): YamlReading {
     const expected = `at most ${charactersMax} characters of YAML`;
     return { root: undefined, faults: [{ path: "", line: 1, expected, value: `${text.length}` }] };
   }
-  const lines = new LineCounter();
-  const document = parseYaml(text, { lineCounter: lines, uniqueKeys: false });
+  const { document, lines } = parseYaml(text, { uniqueKeys: false });
   const broken = document.errors[0] ?? document.warnings[0];
   if (broken !== undefined) {
-    const { line } = lines.linePos(broken.pos[0]);
-    // What follows a colon may quote the text, and with it a secret.
-    const message = shownName(broken.message.split(":")[0] ?? "");
-    const value = broken.code === "RESOURCE_EXHAUSTION" ? "too deep a nesting" : `"${message}"`;
-    const reason = oddityOf(text) ?? { line, value };
-    return { root: undefined, faults: [{ path: "", expected: "one document of YAML", ...reason }] };
+    const { line, value } = explainYamlError(text, lines, broken);
+    return { root: undefined, faults: [{ path: "", line, expected: "one document of YAML", value }] };
   }
   const { contents } = document;
   // Nothing, or nothing but comments, parses as an empty scalar. A `null` that is written has a source.

@@ -1,6 +1,5 @@
 import { parseYaml } from "@mon/config-file/yaml";
 import { expect, it } from "vitest";
-import { LineCounter } from "yaml";
 import { plainValue, readYaml } from "../src/yaml-document.ts";
 
 it.each([
@@ -18,6 +17,6 @@ it.each([
 it.each(["a: 'x\nb: 1", "a: [x\nb: 1", "a: 'x\n---\ny'", "a: 1\n---\nb: 2", String.raw`a: "\d"`])(
   "refuses %j",
   (text) => {
-    expect(parseYaml(text, { lineCounter: new LineCounter() }).errors).not.toEqual([]);
+    expect(parseYaml(text).document.errors).not.toEqual([]);
   },
 );

@@ -1,4 +1,4 @@
-import { Backoff, type Clock, monotonicNow, sleep } from "@mon/base";
+import { Backoff, type Clock, monotonicNow, sleep, TokenBucket } from "@mon/base";
 import { blockMs, type Fragment, type MetricStore, type Partition, StoreError } from "@mon/store";
 import { compare } from "./compare.ts";
 import { MigrationError } from "./errors.ts";
@@ -6,7 +6,6 @@ import { copyMetadata } from "./metadata.ts";
 import type { Mirror } from "./mirror.ts";
 import { type MigrationProgress, ProgressMeter } from "./progress.ts";
 import { unlessAborted } from "./promise-races.ts";
-import { RateLimiter } from "./rate-limiter.ts";
 import type { MigrationJournal, MigrationRecord } from "./record.ts";
 import type { SwitchableStore } from "./switchable-store.ts";
 import { Windows } from "./windows.ts";
@@ -60,7 +59,7 @@ export class Migration {
   readonly #meter: ProgressMeter;
   readonly #end = new AbortController();
   #record: MigrationRecord;
-  #limiter: RateLimiter;
+  #limiter: TokenBucket | undefined;
   #running: Promise<void> | undefined;
 
   /** @param record - the initial record of a new migration, or the saved record of one to resume */
@@ -71,7 +70,7 @@ export class Migration {
     this.#concurrency = concurrency;
     this.#windowMs = windowMs;
     this.#closedAfterMs = closedAfterMs;
-    this.#limiter = new RateLimiter(deps.clock, record.bytesPerSecondMax ?? Number.POSITIVE_INFINITY);
+    this.#limiter = limiterOf(record.bytesPerSecondMax, deps.clock);
     this.#meter = new ProgressMeter(monotonicNow(deps.clock));
   }
 
@@ -86,7 +85,7 @@ export class Migration {
 
   /** Changes the copy rate limit. Undefined means unlimited. */
   async setRate(bytesPerSecondMax: number | undefined): Promise<void> {
-    this.#limiter = new RateLimiter(this.#deps.clock, bytesPerSecondMax ?? Number.POSITIVE_INFINITY);
+    this.#limiter = limiterOf(bytesPerSecondMax, this.#deps.clock);
     await this.#save({ bytesPerSecondMax });
   }
 
@@ -266,7 +265,9 @@ export class Migration {
     try {
       for await (const fragment of store.exportPartition(partition)) {
         const { length } = fragment.bytes;
-        await this.#limiter.take(length, signal);
+        const waitMs = this.#limiter?.take(length, monotonicNow(this.#deps.clock)) ?? 0;
+        // Timers are not precise enough for shorter waits, which the bucket adds to the next one.
+        if (waitMs >= 4) await sleep(this.#deps.clock, waitMs, signal);
         signal.throwIfAborted();
         this.#record = {
           ...this.#record,
@@ -351,4 +352,9 @@ export class Migration {
     await this.#deps.journal.save(record);
     this.#record = { ...record, fragments: this.#record.fragments, bytes: this.#record.bytes };
   }
+}
+
+/** Creates a bucket that allows no burst, or none for an unlimited rate. */
+function limiterOf(bytesPerSecond: number | undefined, clock: Clock): TokenBucket | undefined {
+  return bytesPerSecond === undefined ? undefined : new TokenBucket(bytesPerSecond, monotonicNow(clock), 0);
 }

@@ -1,4 +1,4 @@
-import { type Clock, sleep } from "@mon/base";
+import { type Clock, sleep, type TokenBucket } from "@mon/base";
 import type { Partition } from "@mon/store";
 import { isIntact, type Piece } from "@mon/store/driver";
 import { callWithin, valueIn } from "./call.ts";
@@ -8,7 +8,6 @@ import { OwnPart } from "./own-part.ts";
 import type { NamedPart, Peer, PeerReply, PeersById, PulledPart, Receipt } from "./peer.ts";
 import { type ReplicaStore, readablePart } from "./replica-store.ts";
 import type { RingView } from "./ring-view.ts";
-import type { TokenBucket } from "./token-bucket.ts";
 
 export interface CopierDeps {
   readonly store: ReplicaStore;

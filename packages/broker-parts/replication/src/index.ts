@@ -92,6 +92,5 @@ export {
   RingView as RingBook,
 } from "./ring-view.ts";
 export { epochOf, type Rings } from "./rings.ts";
-export { TokenBucket } from "./token-bucket.ts";
 export { type Holders, Placement, Topology } from "./topology.ts";
 export { UnderReplicated } from "./under-replicated.ts";

@@ -1,3 +1,4 @@
+import { TokenBucket } from "@mon/base";
 import type { ClusterCommand, ClusterState } from "@mon/cluster";
 import { SimProcess, VirtualLoop } from "@mon/raft/testing";
 import { blockMs, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
@@ -10,7 +11,6 @@ import {
   ReplicaServer,
   type Rings,
   RingView,
-  TokenBucket,
   UnionReader,
 } from "../src/index.ts";
 import { SimStore } from "./sim/sim-store.ts";

@@ -2,6 +2,7 @@ import { readdir, readFile, stat } from "node:fs/promises";
 import path from "node:path";
 import { type Clock, sleep } from "@mon/base";
 import { textOf } from "@mon/config-file/text";
+import { yamlValueOf } from "@mon/config-file/yaml";
 import type { TargetGroup, TargetSink, TargetSource } from "@mon/hostmgr/targets";
 import { FolderWatch, fileVersionOf } from "../folder-watch.ts";
 import { filePatternOf } from "./file-pattern.ts";
@@ -9,7 +10,6 @@ import { decodeGroups } from "./group-list.ts";
 import { documentBytesMax } from "./json-api.ts";
 import type { FileSourceConfig } from "./source-config.ts";
 import { SourceParts } from "./source-parts.ts";
-import { yamlValueOf } from "./yaml-value.ts";
 
 /** A poll reads only the metadata of unchanged files, so it can be more frequent than in Prometheus. */
 const pollMsMax = 5_000;

@@ -1,6 +1,7 @@
 import { constants } from "node:fs";
 import { copyFile, mkdir, open } from "node:fs/promises";
 import { join } from "node:path";
+import { replaceFile } from "@mon/base/internal";
 import { syncDirectory } from "@mon/base/node";
 import { levelFiles } from "@mon/level-directory";
 import {
@@ -17,7 +18,6 @@ import {
 } from "@mon/leveldb-check";
 import { StoreError } from "@mon/store";
 import { Level } from "level";
-import { writeDurably } from "./durable-file.ts";
 import { examineTable, isOfChunks, type TableReport } from "./table-examination.ts";
 import type { TableLosses } from "./table-losses.ts";
 
@@ -83,7 +83,7 @@ async function soundManifest(
   if (candidates.length === 1 && only !== undefined && !damage.path.endsWith(only)) {
     const manifest = await read(only).catch(() => undefined);
     if (manifest !== undefined) {
-      await writeDurably(join(files.path, "CURRENT"), Buffer.from(`${only}\n`));
+      await replaceFile(join(files.path, "CURRENT"), Buffer.from(`${only}\n`), { mode: 0o666 });
       unreadable.push(`${damage.message}; CURRENT now names ${only}, the only manifest`);
       return manifest;
     }
@@ -184,12 +184,13 @@ async function replaceTables(
     number++;
   }
   const manifestName = `MANIFEST-${String(number).padStart(6, "0")}`;
-  await writeDurably(
+  await replaceFile(
     join(directory, manifestName),
     encodeManifest({ ...manifest, tables, nextFileNumber: number + 1 }),
+    { mode: 0o666 },
   );
   // LevelDB deletes the tables and the manifest that are not in use any more when it opens.
-  await writeDurably(join(directory, "CURRENT"), Buffer.from(`${manifestName}\n`));
+  await replaceFile(join(directory, "CURRENT"), Buffer.from(`${manifestName}\n`), { mode: 0o666 });
 }
 
 async function writeRemains(

@@ -1,8 +1,8 @@
 import { constants } from "node:fs";
 import { copyFile, link, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { replaceFile } from "@mon/base/internal";
 import type { Loss } from "./damage.ts";
-import { writeDurably } from "./durable-file.ts";
 import { maxInstantMs } from "./key.ts";
 import { jsonOfPayload, jsonPayload, sealed, unseal } from "./record.ts";
 import { tableLoss } from "./table-examination.ts";
@@ -83,7 +83,9 @@ export class TableLosses {
 
   async #write(name: string, note: Note): Promise<void> {
     const noteName = name + extension;
-    await writeDurably(join(this.#directory, noteName), sealed(keyOf(noteName), jsonPayload(note)));
+    await replaceFile(join(this.#directory, noteName), sealed(keyOf(noteName), jsonPayload(note)), {
+      mode: 0o666,
+    });
     this.#notes.set(name, note);
   }
 

@@ -12,8 +12,8 @@ export function closestNames(name: string, candidates: Iterable<string>, limit =
     .map(({ candidate }) => candidate);
 }
 
-/** Characters to insert, remove, replace or swap to make one word of another; at least `limit` when it is that or more. */
-function editDistance(from: string, to: string, limit: number): number {
+/** Counts the characters to insert, remove, replace or swap to turn one word into another. Results from `limit` on are not exact. */
+export function editDistance(from: string, to: string, limit: number): number {
   if (Math.abs(from.length - to.length) >= limit) return limit;
   let beforePrevious: number[] = [];
   let previous = Array.from({ length: to.length + 1 }, (_, index) => index);

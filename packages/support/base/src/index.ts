@@ -7,9 +7,10 @@
 export { Backoff, type BackoffOptions, backoffMs, fullJitter, type Random } from "./backoff.ts";
 export { BufferPool, type BufferPoolOptions } from "./buffer-pool.ts";
 export { type Clock, monotonicNow, type Timer } from "./clock.ts";
-export { closestNames } from "./closest-names.ts";
+export { closestNames, editDistance } from "./closest-names.ts";
 export { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
 export { type DurationOptions, durationUnits, formatDuration, parseDuration } from "./duration.ts";
 export { freeBuffer, freeIfWhole } from "./free-buffer.ts";
 export { asNewerVersion, isNewerVersion } from "./newer-version.ts";
 export { sleep } from "./sleep.ts";
+export { TokenBucket } from "./token-bucket.ts";

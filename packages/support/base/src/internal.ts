@@ -10,5 +10,6 @@ export { isPoolBlocked } from "./node/is-pool-blocked.ts";
 export { latestWithin } from "./node/latest-within.ts";
 export { makeDirectory } from "./node/make-directory.ts";
 export { nextBackgroundTurn, nextQueryTurn, registerQuery } from "./node/query-turns.ts";
+export { replaceFile } from "./node/replace-file.ts";
 export { restrictDirectory } from "./node/restrict-directory.ts";
 export { isZstd } from "./node/zstd-frames.ts";

@@ -1,13 +1,8 @@
 import { parseDuration } from "@mon/base";
 import { InvalidInputError } from "@mon/base/internal-errors";
-import { LineCounter, visit } from "yaml";
 import type { FileReference, Finding, FindingKind } from "./findings.ts";
 import { kubernetesObjectProblem } from "./kubernetes-object.ts";
-import { oddityOf } from "./text.ts";
-import { parseYaml } from "./yaml.ts";
-
-/** Limits how far aliases can expand a file. Each job may refer to the same few anchors. */
-const aliasCountMax = 100_000;
+import { yamlValueOf } from "./yaml.ts";
 
 /** The state that all sections of one file share. */
 interface FileContext {
@@ -42,28 +37,7 @@ export class ConfigSection {
   ): ConfigSection {
     const problem = kubernetesObjectProblem(text);
     if (problem !== undefined) throw new InvalidInputError(problem);
-    const lineCounter = new LineCounter();
-    const document = parseYaml(text, { lineCounter, merge: true });
-    const [error] = document.errors;
-    if (error !== undefined) {
-      // The rest of the message after a colon is dropped, because it may quote a line of the file that has a password.
-      const found = { line: lineCounter.linePos(error.pos[0]).line, value: error.message.split(": ")[0] };
-      const { line, value } = oddityOf(text) ?? found;
-      throw new InvalidInputError(`invalid YAML on line ${line}: ${value}`);
-    }
-    visit(document, {
-      Scalar(_, node) {
-        // A merge key is a symbol.
-        if (node.value !== null && !["string", "symbol"].includes(typeof node.value))
-          node.value = node.source;
-      },
-    });
-    let content: unknown;
-    try {
-      content = document.toJS({ mapAsMap: true, maxAliasCount: aliasCountMax });
-    } catch (cause) {
-      throw new InvalidInputError(`invalid YAML: ${(cause as Error).message}`, { cause });
-    }
+    const content = yamlValueOf(text, { mapAsMap: true });
     return new ConfigSection(content, "", { directory, findings: [], references: [] });
   }
 

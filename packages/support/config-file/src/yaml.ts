@@ -3,26 +3,46 @@
  *
  * @packageDocumentation
  */
+import { InvalidInputError } from "@mon/base/internal-errors";
 import {
   Composer,
   type Document,
-  type DocumentOptions,
   isScalar,
   Lexer,
-  type LineCounter,
+  LineCounter,
   type ParseOptions,
   Parser,
   parse,
   type SchemaOptions,
+  type ToJSOptions,
   visit,
   type YAMLError,
   YAMLParseError,
 } from "yaml";
+import { shownName } from "./shown-value.ts";
 
-/** The options of the package `yaml`. Errors are never prettified: `lineCounter` converts their offsets to lines. */
-export type YamlOptions = Pick<ParseOptions, "uniqueKeys"> &
-  Pick<DocumentOptions, "version"> &
-  SchemaOptions & { readonly lineCounter: LineCounter };
+/** The options of the package `yaml`. */
+export type YamlOptions = Pick<ParseOptions, "uniqueKeys"> & SchemaOptions;
+
+/** The result of {@link parseYaml}. */
+export interface ParsedYaml {
+  readonly document: Document.Parsed;
+  /** Converts the offsets in the document to lines. */
+  readonly lines: LineCounter;
+}
+
+/** The options that read every scalar as a string or null, so that `1.10` keeps its spelling. */
+export const stringScalars: YamlOptions = { schema: "failsafe", customTags: ["null"], merge: true };
+
+/** Limits how far aliases can expand a file. Each entry may refer to the same few anchors. */
+const aliasCountMax = 100_000;
+
+/** Hard-to-see mistakes that often make YAML invalid. */
+const oddities: readonly (readonly [pattern: RegExp, name: string])[] = [
+  [/^[ -]*\t/m, "a tab before the text: indent it with spaces"],
+  [/^[^#"'\n]*\u00a0/m, "a no-break space, U+00A0: type a usual one"],
+  [/^```/m, "``` of Markdown: leave that line out"],
+];
 
 /**
  * Parses one YAML document. In addition to YAML 1.2, it accepts what libyaml and Go's YAML packages accept:
@@ -34,9 +54,10 @@ export type YamlOptions = Pick<ParseOptions, "uniqueKeys"> &
  *
  * A second document with content is an error. Never throws: problems are in the document's `errors`.
  */
-export function parseYaml(text: string, options: YamlOptions): Document.Parsed {
-  const parser = new Parser(options.lineCounter.addNewLine);
-  options.lineCounter.addNewLine(0);
+export function parseYaml(text: string, options: YamlOptions = {}): ParsedYaml {
+  const lines = new LineCounter();
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
   function* tokens(): ReturnType<Parser["end"]> {
     for (const lexeme of createLexer().lex(text)) yield* parser.next(lexeme);
     yield* parser.end();
@@ -52,7 +73,41 @@ export function parseYaml(text: string, options: YamlOptions): Document.Parsed {
     const message = "the file has a second document: remove the line --- or split the file";
     document.errors.push(new YAMLParseError([start, end], "MULTIPLE_DOCS", message));
   }
-  return document;
+  return { document, lines };
+}
+
+/** Explains a syntax error. It prefers a hard-to-see mistake such as a tab, and never quotes the text, which may have a password. */
+export function explainYamlError(
+  text: string,
+  lines: LineCounter,
+  { pos, code, message }: YAMLError,
+): { readonly line: number; readonly value: string } {
+  const value = code === "RESOURCE_EXHAUSTION" ? "too deep a nesting" : shownName(message.split(": ")[0]!);
+  return oddityOf(text) ?? { line: lines.linePos(pos[0]).line, value };
+}
+
+/** Looks for a hard-to-see mistake in invalid YAML, such as a tab. Returns undefined if it finds none. */
+export function oddityOf(text: string): { readonly line: number; readonly value: string } | undefined {
+  for (const [pattern, value] of oddities) {
+    const found = pattern.exec(text);
+    if (found !== null) return { line: text.slice(0, found.index).split("\n").length, value };
+  }
+  return undefined;
+}
+
+/** Parses YAML into plain values, with {@link stringScalars}. @throws {InvalidInputError} */
+export function yamlValueOf(text: string, options: Pick<ToJSOptions, "mapAsMap"> = {}): unknown {
+  const { document, lines } = parseYaml(text, stringScalars);
+  const [error] = document.errors;
+  if (error !== undefined) {
+    const { line, value } = explainYamlError(text, lines, error);
+    throw new InvalidInputError(`invalid YAML on line ${line}: ${value}`);
+  }
+  try {
+    return document.toJS({ ...options, maxAliasCount: aliasCountMax });
+  } catch (cause) {
+    throw new InvalidInputError(`invalid YAML: ${(cause as Error).message}`, { cause });
+  }
 }
 
 /** The private members of `Lexer` that decide where a multi-line token ends. The version of `yaml` is pinned, and tests cover them. */

@@ -13,18 +13,19 @@ describe("the text of a file", () => {
   });
 
   test.each([
-    ["as PowerShell writes it", utf16(`${mark}a: 1`)],
-    ["with the greater byte first", utf16(`${mark}a: 1`).swap16()],
-    ["without a mark", utf16("a: 1")],
-    ["without a mark, with the greater byte first", utf16("a: 1").swap16()],
+    ["as PowerShell writes it", utf16(`${mark}-----`)],
+    ["with the greater byte first", utf16(`${mark}-----`).swap16()],
+    ["without a mark", utf16("-----")],
+    ["without a mark, with the greater byte first", utf16("-----").swap16()],
+    ["appended to UTF-8", Buffer.concat([Buffer.from("a: 1\n"), utf16("-----")])],
   ])("in UTF-16 is refused with the way to save it: %s", (_, bytes) => {
     for (const read of [textOf, pemOf])
-      expect(() => read(bytes)).toThrow(/^expected UTF-8, got UTF-16; save the file as UTF-8, in PowerShell/);
+      expect(() => read(bytes)).toThrow(/another encoding, such as UTF-16.*: save it as UTF-8/);
   });
 
   test("in Latin-1 is refused with the line", () => {
     const bytes = latin1("a: 1\nb: 2\nc: café\nd: 4");
-    const message = "expected UTF-8, got Latin-1 or another encoding on line 3; save the file as UTF-8";
+    const message = "expected UTF-8, got other bytes on line 3; the file probably has another encoding";
     expect(() => textOf(bytes)).toThrow(message);
     expect(() => textOf(bytes)).toThrow(EncodingError);
     expect(() => textOf(latin1("é"), 7)).toThrow("on line 7;");

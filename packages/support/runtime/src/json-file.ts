@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
+import { replaceFile } from "@mon/base/internal";
 import type { Logger } from "./logger.ts";
-import { replaceFile } from "./write-durably.ts";
 
 interface JsonFileOptions {
   /** Without a path, nothing is read or written. */
@@ -37,7 +37,7 @@ export class JsonFile {
   async save(json: object): Promise<boolean> {
     const { path: file, content, isSynced, logger } = this.#options;
     try {
-      if (file !== undefined) await replaceFile(file, `${JSON.stringify(json)}\n`, isSynced);
+      if (file !== undefined) await replaceFile(file, `${JSON.stringify(json)}\n`, { isSynced });
       this.#isFailing = false;
     } catch (err) {
       if (!this.#isFailing) logger.warn({ file, err }, `could not save ${content}`);

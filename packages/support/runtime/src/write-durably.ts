@@ -1,30 +1,14 @@
 import { renameSync, writeFileSync } from "node:fs";
-import { rename, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
-import { syncDirectory, syncDirectorySync } from "@mon/base/node";
+import { replaceFile } from "@mon/base/internal";
+import { syncDirectorySync } from "@mon/base/node";
 
-/** Creates or replaces a small file atomically. The file survives a power cut once this returns. */
+/** Creates or replaces a small file atomically. It is the blocking form of {@link replaceFile}, which is safer if the disk hangs. */
 export function writeDurably(path: string, text: string): void {
   const next = `${path}.next`;
   writeFileSync(next, text, { flush: true, mode: 0o600 });
   renameSync(next, path);
   syncDirectoryOf(path);
-}
-
-/**
- * Works like {@link writeDurably}, but off the main thread, which a hung disk would otherwise stop. Calls for one path must not overlap.
- *
- * @param isSynced - false for a file that need not survive a power cut
- */
-export async function replaceFile(
-  path: string,
-  content: string | Iterable<string>,
-  isSynced = true,
-): Promise<void> {
-  const next = `${path}.pending`;
-  await writeFile(next, content, { flush: isSynced, mode: 0o600 });
-  await rename(next, path);
-  if (isSynced) await syncDirectory(dirname(path));
 }
 
 /** Returns a function that calls {@link replaceFile}. Its calls may overlap, and take effect in order. */

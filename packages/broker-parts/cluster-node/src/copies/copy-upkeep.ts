@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn, setTimeout as rest } from "node:timers/promises";
+import { TokenBucket } from "@mon/base";
 import {
   Copier,
   HandOver,
@@ -9,7 +10,6 @@ import {
   type ReplicaServer,
   type ReplicaStore,
   ReplicationError,
-  TokenBucket,
   UnderReplicated,
 } from "@mon/replication";
 import { type ClusterLosses, cursorAt, type ForeignPartitions, LossAudit } from "@mon/replication/internal";

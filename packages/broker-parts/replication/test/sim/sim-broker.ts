@@ -1,3 +1,4 @@
+import { TokenBucket } from "@mon/base";
 import type { ClusterCommand } from "@mon/cluster";
 import { type SeededRandom, SimProcess, type VirtualLoop } from "@mon/raft/testing";
 import { type Fragment, type Partition, StoreError } from "@mon/store";
@@ -12,7 +13,6 @@ import {
   ReplicaServer,
   ReplicationError,
   RingView,
-  TokenBucket,
   UnderReplicated,
   UnionReader,
 } from "../../src/index.ts";

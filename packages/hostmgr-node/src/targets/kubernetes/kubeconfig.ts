@@ -4,9 +4,9 @@ import path from "node:path";
 import { promisify } from "node:util";
 import type { Authorization, Secret } from "@mon/config-file/http";
 import { textOf } from "@mon/config-file/text";
+import { yamlValueOf } from "@mon/config-file/yaml";
 import { list, optional, string, struct, unknown } from "../decode.ts";
 import type { ApiEndpoint } from "../json-api.ts";
-import { yamlValueOf } from "../yaml-value.ts";
 
 const pluginTimeoutMs = 60_000;
 
