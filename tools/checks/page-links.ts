@@ -8,20 +8,18 @@ function linksOf(page: string): string[] {
     .filter((target) => target.startsWith(repositoryUrl) || !/^[a-z]+:/.test(target));
 }
 
-/** Returns the anchors of a page's headings, as GitHub generates them, and those of its `<a id>` tags. */
+/** Returns the anchors of a page's headings, as GitHub generates them. */
 function anchorsOf(page: string): Set<string> {
   const headings = withoutCode(page).matchAll(/^#+ (.+)$/gm);
-  const tags = withoutCode(page).matchAll(/<a id="([^"]+)">/g);
-  return new Set([
-    ...[...tags].map(([, id]) => id!),
-    ...[...headings].map(([, text]) =>
+  return new Set(
+    [...headings].map(([, text]) =>
       text!
         .replace(/\]\([^)]*\)/g, "")
         .toLowerCase()
         .replace(/[^\p{L}\p{N} _-]/gu, "")
         .replaceAll(" ", "-"),
     ),
-  ]);
+  );
 }
 
 /**

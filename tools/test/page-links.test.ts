@@ -22,12 +22,6 @@ test("every link of the pages leads to a file and a heading that exist", () => {
   expect(brokenLinks(pages, exists)).toEqual([]);
 });
 
-test("the links into the manual from released programs, READMEs and changelogs still work", () => {
-  const links = read("tools/test/fixtures/released-links.txt").replace(/^.+$/gm, "[link]($&)");
-  const pages = readPages("*.md", "docs/**/*.md").set("released", links);
-  expect(brokenLinks(pages, exists).filter((link) => link.startsWith("released:"))).toEqual([]);
-});
-
 test("the manual's index lists every guide and reference page", () => {
   const index = read("docs/README.md");
   const pages = fs.globSync(["*.md", "guides/*.md"], { cwd: path.join(root, "docs") });

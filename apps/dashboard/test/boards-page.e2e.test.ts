@@ -66,11 +66,11 @@ it("builds a board whose variable is kept in the URL and escaped", async () => {
   expect(await accessibilityProblems(page)).toEqual([]);
 });
 
-it("opens an old link, reorders and renames, and does not overwrite another user's change unasked", async () => {
+it("reorders and renames, and does not overwrite another user's change unasked", async () => {
   const charts = ["One", "Two", "Three"].map((title) => ({ title, query: "vector(1)" }));
   const { name, revision } = (await client().createBoard({ name: "Shared", charts })).board!;
   const titles = async (board: string) => (await stored(board)).charts.map(({ title }) => title);
-  const page = await site.open("#/explore/boards/Shared");
+  const page = await site.open("#/boards/Shared");
   await press(page, "Edit", "Move up");
   expect(routeOf(page)).toBe("#/boards/Shared");
   await page.keyboard.press("Enter");

@@ -88,7 +88,9 @@ it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_0
 });
 
 it("shows a refusal, and does not overwrite a change that came meanwhile", { timeout: 120_000 }, async () => {
-  const page = await visitor.open(broker.httpUrl, "#config=yes", { viewport: { width: 390, height: 900 } });
+  const page = await visitor.open(broker.httpUrl, "#/settings/configuration", {
+    viewport: { width: 390, height: 900 },
+  });
   await edit(page, "limits.messageBytesMax", "32MiB");
   await click(page, "Review");
   await shows(page, "[role=alert] li", /n1.*limits.messageBytesMax.*would never pass/);
@@ -111,7 +113,7 @@ it("asks a reader for an admin's token", { timeout: 120_000 }, async () => {
   const admin = await broker.admin.createToken({ role: AccessRole.ADMIN });
   const headers = { authorization: `Bearer ${admin.token}` };
   const reader = await broker.admin.createToken({ role: AccessRole.READER }, { headers });
-  const page = await visitor.open(broker.httpUrl, "#config=yes");
+  const page = await visitor.open(broker.httpUrl, "#/settings/configuration");
   await page.getByPlaceholder("mon_…").fill(reader.token);
   await click(page, "Sign in");
   await shows(page, "code", "monctl token create admin");

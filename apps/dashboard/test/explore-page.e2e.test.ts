@@ -107,8 +107,10 @@ it("shows what else changed within three actions, with the values of the query A
   expect(hosts.slice(0, 4).sort()).toEqual(["api-eu-01", "api-eu-02", "db-eu-01", "db-eu-02"]);
 });
 
-it("opens a released link to a metric with its hosts and its range", async () => {
-  const page = await site.open("#hosts=web-eu-01,db-eu-02&metric=system_cpu_load_average_1m&range=6h");
+it("opens a link to a metric with its hosts and its range", async () => {
+  const page = await site.open(
+    "#/explore?hosts=web-eu-01,db-eu-02&metric=system_cpu_load_average_1m&from=now-6h&to=now",
+  );
   const lines = await chartValues(page, /^system_cpu_load_average_1m/);
   expect([...lines.keys()]).toEqual(["db-eu-02", "web-eu-01"]);
   expect(await page.getByRole("button", { name: "Time range" }).textContent()).toMatch(/Last 6\sh/);

@@ -41,7 +41,7 @@ it("lists hosts without a current value last in both directions", () => {
   expect(keysOf(sorted(hosts, usage, sortFrom("cpu:asc")))).toBe("abcdx");
 });
 
-it("reads the orders of released links, and ignores unknown ones", () => {
+it("reads the order of a link, and ignores unknown ones", () => {
   const texts = ["since:desc", "host:desc", "load", "colour"];
   expect(texts.map((text) => sortText(sortFrom(text)))).toEqual(["since", "host:desc", "load", "state"]);
 });

@@ -144,7 +144,7 @@ it("starts a maintenance after a confirmation, and lists the host under a releas
   expect((await site.broker.hosts.getHost({ key: "web-us-01" })).host?.maintenance).toBeUndefined();
   await dialog.getByRole("button", { name: "Start maintenance" }).click();
   await page.getByRole("button", { name: "End maintenance" }).waitFor();
-  await page.goto(`${site.broker.httpUrl}/#maintenance=yes`);
+  await page.goto(`${site.broker.httpUrl}/#/hosts?maintenance=yes`);
   await rowsOf(page).getByText("new disks").waitFor();
   expect(await namesOf(page)).toEqual(["web-us-01"]);
 });

@@ -2,7 +2,6 @@ import { type Context, createContext } from "preact";
 import { useContext, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { DEFAULT_RANGE } from "../time/time-range.ts";
 import { browserZone } from "../time/zone.ts";
-import { upgradedHash } from "./released-links.ts";
 import { hashOf, type Params, type Route, routeFromHash, type TimeParams, timeParamsOf } from "./route.ts";
 
 /** The current route, and the ways to leave it. */
@@ -31,7 +30,7 @@ class HashHistory {
 
   /** Completes the browser's URL, and returns its hash. */
   read(): string {
-    const { path, params } = routeFromHash(upgradedHash(location.hash));
+    const { path, params } = routeFromHash(location.hash);
     this.#time = timeParamsOf(params, this.#time, Date.now());
     const hash = hashOf(path, params, { ...this.#time });
     if (hash !== location.hash) history.replaceState(null, "", hash);
