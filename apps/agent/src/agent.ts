@@ -88,7 +88,7 @@ export class Agent {
   async run(intervalMs: number, signal: AbortSignal): Promise<void> {
     const { client, buffer, collection, claimant, log, hostId, scraper } = this.#deps;
     this.#logEvents();
-    this.#adaptToOlderBrokers();
+    this.#replaceRejectedValues();
     const written = new AbortController();
     const claiming = claimant?.run(written.signal);
     const isWanted = (collector: string): boolean => claimant?.holderOf(collector) === undefined;
@@ -132,7 +132,7 @@ export class Agent {
     let nonFinite = 0;
     client.on("rejected", ({ rejections }) => {
       for (const { field, message } of rejections) reasons.push(`${field}: ${message}`);
-      // An older broker cannot store a scraped NaN or infinity, which is not a failure of the agent.
+      // A broker may be configured to reject a scraped NaN or infinity, which is not a failure of the agent.
       if (scraper !== undefined) nonFinite += rejections.filter(isNonFinite).length;
     });
     await takeFirstReading(collection, firstReadingMs, signal);
@@ -181,8 +181,8 @@ export class Agent {
     );
   }
 
-  /** Older brokers reject scraped NaN and infinities. After the first such rejection, stale markers are sent in their place. */
-  #adaptToOlderBrokers(): void {
+  /** `intake.nan` and `intake.infinite` can reject scraped values. After the first such rejection, stale markers are sent in their place. */
+  #replaceRejectedValues(): void {
     const { client, scraper } = this.#deps;
     if (scraper === undefined) return;
     client.on("rejected", ({ rejections }) => {

@@ -1,8 +1,6 @@
-import { Code, ConnectError } from "@connectrpc/connect";
-import { Labels, queryInstant, queryRange, type SeriesValues } from "@mon/promql";
+import { Labels, type SeriesValues } from "@mon/promql";
 import type { QuerySummary } from "@mon/proto";
-import { type Broker, eachMessageWithin } from "./broker.ts";
-import { BrokerSource } from "./broker-source.ts";
+import { eachMessageWithin } from "./broker.ts";
 import type { Context } from "./context.ts";
 import { MonctlError } from "./errors.ts";
 
@@ -21,31 +19,14 @@ export interface Evaluation {
   readonly warnings: readonly string[];
 }
 
-/** Evaluates a query that returns a scalar or an instant vector. It runs in the broker, or locally if the broker is too old. */
-export async function evaluate(context: Context, query: string, times: Times): Promise<Evaluation> {
-  const broker = await context.broker();
-  try {
-    return await evaluateInBroker(broker, context, query, times);
-  } catch (error) {
-    if (!(error instanceof ConnectError) || !isUnknownCall(error)) throw error;
-    return await evaluateHere(broker, context, query, times);
-  }
-}
-
-/**
- * Whether the broker may lack the method. A secured broker returns PermissionDenied for an unknown method. If the role is really
- * wrong, the fallback fails with the same code when it reads samples.
- */
-function isUnknownCall({ code }: ConnectError): boolean {
-  return code === Code.Unimplemented || code === Code.PermissionDenied;
-}
-
-async function evaluateInBroker(
-  broker: Broker,
-  { settings, stop }: Context,
+/** Has the broker evaluate a query that returns a scalar or an instant vector. */
+export async function evaluate(
+  context: Context,
   query: string,
   { startMs, endMs, stepMs }: Times,
 ): Promise<Evaluation> {
+  const { settings, stop } = context;
+  const broker = await context.broker();
   const request = { query, startMs: BigInt(startMs), endMs: BigInt(endMs), stepMs: BigInt(stepMs) };
   const series: SeriesValues[] = [];
   let result: Evaluation | undefined;
@@ -63,31 +44,4 @@ async function evaluateInBroker(
   }
   if (result !== undefined) return result;
   throw new MonctlError("MONCTL_FAILURE", "the answer was cut off before its end", { hint: "try again" });
-}
-
-async function evaluateHere(
-  broker: Broker,
-  context: Context,
-  query: string,
-  times: Times,
-): Promise<Evaluation> {
-  const source = new BrokerSource(broker, context);
-  const options = { signal: context.stop };
-  const evaluation = (series: readonly SeriesValues[], warnings: readonly string[]): Evaluation => ({
-    series,
-    summary: { ...source.summary, series: series.length },
-    warnings,
-  });
-  if (times.stepMs > 0) {
-    const { series, warnings } = await queryRange(source, query, times, options);
-    return evaluation(series, warnings);
-  }
-  const result = await queryInstant(source, query, times.endMs, options);
-  const vector = result.type === "vector" ? result.samples : [];
-  const samples = result.type === "scalar" ? [{ labels: Labels.empty, value: result.value }] : vector;
-  const timestampsMs = Float64Array.of(times.endMs);
-  return evaluation(
-    samples.map(({ labels, value }) => ({ labels, timestampsMs, values: Float64Array.of(value) })),
-    result.warnings,
-  );
 }

@@ -17,8 +17,8 @@ const namedHostsMax = 5;
  * @throws {MonctlError} MONCTL_CONFLICT if the user declines
  */
 export async function confirmFirstToken(context: Context, broker: Broker): Promise<void> {
-  const caller = await ifPresent(broker.access.getCaller({}, broker.call));
-  if (caller?.isOpen !== true) return;
+  const caller = await broker.access.getCaller({}, broker.call);
+  if (!caller.isOpen) return;
   const { hosts, nextPageToken } = await broker.query.listHosts({ pageSize: 10_000 }, broker.call);
   const brokerIds = await brokerOnlyIdsOf(broker);
   const sending = hosts.filter(
@@ -39,24 +39,16 @@ export async function confirmFirstToken(context: Context, broker: Broker): Promi
 
 /** Returns the ids of the brokers, under which they store the history of hosts, except those that a reporting host also has. */
 async function brokerOnlyIdsOf({ admin, hosts, call }: Broker): Promise<ReadonlySet<string>> {
-  const cluster = await ifPresent(admin.listMembers({ stale: true }, call));
+  const cluster = await admin.listMembers({ stale: true }, call).catch((error: unknown) => {
+    // A standalone broker has no members.
+    if (ConnectError.from(error).code !== Code.FailedPrecondition) throw error;
+  });
   const ids = new Set(cluster?.members.map(({ facts }) => facts?.nodeId ?? ""));
   if (ids.size === 0) ids.add((await admin.status({}, call)).brokerId);
   for (const key of ids) {
-    const found = await ifPresent(hosts.findHosts({ text: key }, call));
-    if (found?.hosts.some((host) => host.key === key && host.sources.includes(HostSource.REPORT)))
+    const found = await hosts.findHosts({ text: key }, call);
+    if (found.hosts.some((host) => host.key === key && host.sources.includes(HostSource.REPORT)))
       ids.delete(key);
   }
   return ids;
-}
-
-/** Resolves to undefined if an earlier release lacks the method, or a standalone broker has no cluster. */
-async function ifPresent<Response>(response: Promise<Response>): Promise<Response | undefined> {
-  try {
-    return await response;
-  } catch (error) {
-    if ([Code.Unimplemented, Code.FailedPrecondition].includes(ConnectError.from(error).code))
-      return undefined;
-    throw error;
-  }
 }

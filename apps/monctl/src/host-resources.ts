@@ -1,7 +1,5 @@
-import { Code, ConnectError } from "@connectrpc/connect";
 import type { HostResources } from "@mon/proto";
 import type { Broker } from "./broker.ts";
-import { MonctlError } from "./errors.ts";
 import { formatBytes } from "./units.ts";
 
 /** The resources that hosts can be sorted by. */
@@ -21,19 +19,11 @@ export async function fetchResources(
 ): Promise<{ readonly byHost: ReadonlyMap<string, HostResources>; readonly missing: readonly string[] }> {
   const byHost = new Map<string, HostResources>();
   const missing = new Set<string>();
-  try {
-    for (let start = 0; start < ids.length; start += hostsPerRequest) {
-      const hosts = ids.slice(start, start + hostsPerRequest);
-      const response = await broker.query.queryHostResources({ hosts }, broker.call);
-      for (const host of response.hosts) byHost.set(host.hostId, host);
-      for (const reason of response.missing) missing.add(reason);
-    }
-  } catch (error) {
-    if (ConnectError.from(error).code !== Code.Unimplemented) throw error;
-    throw new MonctlError("MONCTL_FAILURE", "this broker's version cannot sort hosts by their resources", {
-      hint: "upgrade the broker",
-      cause: error,
-    });
+  for (let start = 0; start < ids.length; start += hostsPerRequest) {
+    const hosts = ids.slice(start, start + hostsPerRequest);
+    const response = await broker.query.queryHostResources({ hosts }, broker.call);
+    for (const host of response.hosts) byHost.set(host.hostId, host);
+    for (const reason of response.missing) missing.add(reason);
   }
   return { byHost, missing: [...missing] };
 }

@@ -53,7 +53,7 @@ export function nextRemovalStep(situation: RemovalSituation): RemovalStep {
       if (isLosingShare(nodeId, ring)) return wait(`its copies are made again; ${copying}`);
       return isDead ? { kind: "remove" } : wait("answers again; waiting until it is active");
     case MemberState.LEFT:
-      // Brokers of earlier releases report a member as left while it is still needed.
+      // The stored state may have a member that left while it was still needed.
       if (raft.voters.includes(nodeId)) return wait(voting);
       if (isUncleared) return isDead ? { kind: "remove" } : wait(handingOver);
       return { kind: mayReturn ? "done" : "remove" };

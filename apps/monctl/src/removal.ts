@@ -33,8 +33,6 @@ export interface RemovalDeps {
   readonly broker: Pick<Broker, "call"> & {
     readonly admin: Pick<Broker["admin"], "listMembers" | "getRing" | "getRaftStatus" | "leave" | "remove">;
   };
-  /** Returns whether monctl can connect to a member. */
-  readonly answers: (member: ClusterMember) => Promise<boolean>;
   /** Asks the operator whether reports may be lost. */
   readonly confirm: (loss: string) => Promise<boolean>;
   readonly onWait: (reason: string) => void;
@@ -46,8 +44,6 @@ export interface RemovalDeps {
 /** The poll interval, and how many consecutive failures are tolerated. Calls fail for a while if the leader is being removed. */
 const pollMs = 500;
 const failuresMax = 60;
-/** A member that has left is considered dead after this many consecutive failed connections, which take ten seconds. */
-const silencesMax = 20;
 
 /** Runs {@link runRemoval} for a command. */
 export async function removeBroker(
@@ -67,7 +63,6 @@ export async function removeBroker(
     }
     return await runRemoval(nodeId, options, {
       broker,
-      answers: (member) => answersHere(context, member),
       confirm: (loss) => confirmed(context, loss, `remove ${nodeId}?`),
       onWait: (reason) => output.progress(`${nodeId}: ${reason}`, now()),
       onBlocked: (nodeIds) => {
@@ -103,7 +98,6 @@ export async function runRemoval(
   let requested: string | undefined;
   let blocked = "";
   let wasAlive = false;
-  let silences = 0;
   let failures = 0;
   for (;;) {
     const cluster = await readCluster(deps, first === undefined ? 0 : failuresMax);
@@ -119,12 +113,6 @@ export async function runRemoval(
     if (member.facts?.incarnation !== first.facts?.incarnation)
       return { state: mayReturn ? "replaced" : "removed", wasAlive: false };
     const state = enumWord(MemberState, member.state);
-    // Brokers of earlier releases do not ping a member that has left.
-    const isUnwatched =
-      member.state === MemberState.LEFT &&
-      member.silentMs === undefined &&
-      cluster.ring.uncleared.includes(nodeId);
-    silences = isUnwatched && !(await deps.answers(member)) ? silences + 1 : 0;
     if (member.state !== MemberState.LEFT && member.health !== PeerHealth.UNSPECIFIED)
       wasAlive = isAlive(member);
     const situation = {
@@ -132,7 +120,7 @@ export async function runRemoval(
       nodeId,
       member,
       mayReturn,
-      isDead: isDead(member) || silences >= silencesMax,
+      isDead: isDead(member),
     };
     const step = nextRemovalStep(situation);
     if (step.kind === "done") return { state, wasAlive };
@@ -186,16 +174,6 @@ function isRetryable(reason: unknown): boolean {
   return ["MONCTL_UNREACHABLE", "MONCTL_NOT_LEADER", "MONCTL_TIMEOUT"].includes(
     MonctlError.from(reason).code,
   );
-}
-
-/** Returns whether monctl can connect to a member. */
-async function answersHere(context: Context, { facts }: ClusterMember): Promise<boolean> {
-  try {
-    (await context.brokerAt(facts?.agentAddress ?? "")).close();
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /** Connects to a broker other than the one being removed, if possible, because a removed broker gets no more updates. */

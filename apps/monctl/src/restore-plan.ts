@@ -214,7 +214,7 @@ function missingBrokersOf(backups: readonly VerifiedBackup[]): string[] {
   const clusters = Map.groupBy(backups, ({ header }) => membershipOf(header)?.clusterId);
   const missing = [...clusters.values()].flatMap((ofCluster) => {
     const { brokerIds = [] } = membershipOf(newestStates(ofCluster)[0]!.header) ?? {};
-    // The backups of earlier releases do not name their cluster.
+    // A backup need not name its cluster.
     const present = [...ofCluster, ...(clusters.get(undefined) ?? [])].map(({ header }) => header.brokerId);
     return brokerIds.filter((id) => !present.includes(id));
   });

@@ -1,15 +1,10 @@
-import { Code, ConnectError } from "@connectrpc/connect";
 import type { Broker } from "./broker.ts";
 import { printable } from "./text.ts";
 
 /** Returns a warning if no broker is known to have the CA's key once this one has gone. */
 export async function signerWarning({ admin, call }: Broker, nodeId: string): Promise<string | undefined> {
-  const signers = await admin.listSigners({}, call).catch((error: unknown) => {
-    // Brokers of earlier releases do not know this call, and refuse it in one of these ways.
-    if ([Code.Unimplemented, Code.PermissionDenied].includes(ConnectError.from(error).code)) return undefined;
-    throw error;
-  });
-  if (signers === undefined || signers.nodeIds.some((id) => id !== nodeId)) return undefined;
+  const signers = await admin.listSigners({}, call);
+  if (signers.nodeIds.some((id) => id !== nodeId)) return undefined;
   const { nodeIds, silentNodeIds } = signers;
   if (nodeIds.length === 0 && !silentNodeIds.includes(nodeId)) return undefined;
   return printable(

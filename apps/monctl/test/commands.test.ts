@@ -82,7 +82,11 @@ describe("status", () => {
   it("shows the problems of a degraded broker, and still exits 0", async () => {
     await using degraded = await startBroker({
       admin: {
-        status: () => ({ brokerId: "b2", state: BrokerState.DEGRADED, problems: ["disk full\u001b[2J"] }),
+        status: () => ({
+          brokerId: "b2",
+          state: BrokerState.DEGRADED,
+          findings: [{ severity: FindingSeverity.WARNING, summary: "disk full\u001b[2J" }],
+        }),
       },
     });
     const { code, stdout } = await runToEnd(["status", "--broker", degraded.url]);
@@ -171,22 +175,6 @@ describe("status", () => {
     });
     const { code, stdout } = await runToEnd(["status", "--check", "--broker", well.url]);
     expect([code, stdout.split("\n", 1)[0]]).toEqual([0, "Broker b2 is serving: broker b4 does not answer."]);
-  });
-
-  it("names damage once, which is among the problems of an older broker, too", async () => {
-    const lost = "a server came back empty";
-    await using damaged = await startBroker({
-      admin: {
-        status: () => ({
-          brokerId: "b3",
-          state: BrokerState.DEGRADED,
-          problems: ["no leader", lost],
-          store: { kind: "redis", damage: [lost] },
-        }),
-      },
-    });
-    const { stdout } = await runToEnd(["status", "--broker", damaged.url]);
-    expect(stdout).toContain(`: no leader; ${lost}.\n  warning: no leader\n  warning: ${lost}\n\n`);
   });
 
   it("is coloured on a terminal", async () => {

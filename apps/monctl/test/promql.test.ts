@@ -60,7 +60,7 @@ describe("query with PromQL", () => {
     ]);
   });
 
-  it("lets a broker evaluate it that can, and reads no samples", async () => {
+  it("lets the broker evaluate it, and reads no samples", async () => {
     await using current = await startBroker({
       promql: {
         async *evaluate({ endMs }) {

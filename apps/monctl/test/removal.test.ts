@@ -138,7 +138,6 @@ describe("cluster remove", () => {
               health: PeerHealth.SUSPECT,
               silentMs: 60_000n,
             },
-            // Brokers of earlier releases report this state.
             { facts: { nodeId: "b3" }, state: MemberState.LEFT, health: PeerHealth.ALIVE },
           ],
         }),

@@ -76,30 +76,22 @@ it.each([
   expect([(await set("--ignore-space")).code, changes.at(-1)]).toEqual([0, true]);
 });
 
-it("ring set --shard-by names the brokers that have to be upgraded", async () => {
-  const members = ["0.4.0", "0.3.0+ee8a622"].map((version, i) => ({
-    facts: { nodeId: `b${i + 1}`, version },
-  }));
-  await using broker = await startBroker({
-    admin: { getRing: () => ({ ring }), listMembers: () => ({ members }) },
-  });
-  const result = await runToEnd(["ring", "set", "--shard-by", "host", "--broker", broker.url]);
-  expect(result).toMatchObject({ code: 6, stderr: expect.stringContaining("upgrade b2 first") });
-});
-
-it("ring set --zone-quorum switches the setting, unless the broker would ignore it", async () => {
-  let zoneQuorum: { isOn: boolean } | undefined;
+it("ring set --zone-quorum switches the setting, unless the brokers share a Redis", async () => {
+  let isStoreShared = true;
   const changes: unknown[] = [];
   await using broker = await startBroker({
     admin: {
-      getRing: () => ({ ring, ...(zoneQuorum && { zoneQuorum }) }),
-      listMembers: () => ({}),
+      getRing: () => ({ ring, zoneQuorum: { isOn: false } }),
+      listMembers: () => ({ isStoreShared }),
       setRing: (request) => ({ isPending: changes.push(request.zoneQuorum) < 0 }),
     },
   });
   const set = (value: string) => runToEnd(["ring", "set", "--zone-quorum", value, "--broker", broker.url]);
-  expect(await set("on")).toMatchObject({ code: 6, stderr: expect.stringContaining("needs 0.5.0") });
-  zoneQuorum = { isOn: false };
+  expect(await set("on")).toMatchObject({
+    code: 6,
+    stderr: expect.stringContaining("only for embedded stores"),
+  });
+  isStoreShared = false;
   expect(await set("on")).toMatchObject({
     code: 0,
     stderr: expect.stringContaining("three zones and three copies"),

@@ -130,7 +130,6 @@ export class Operator {
           remove: over(admin.remove),
         },
       },
-      answers: async ({ facts }) => world.running.get(facts?.nodeId ?? "")?.isUp === true,
       confirm: async () => true,
       onWait() {},
       onBlocked() {},

@@ -63,7 +63,7 @@ export class TargetReporter {
         await client.reportTargets(targetReport(noTargets, { ...previous, reportedAtMs }), { signal });
       await client.reportTargets(targetReport(snapshot, { ...current, reportedAtMs }), { signal });
     } catch (error) {
-      // Older brokers do not have the call. After any other failure, the next report replaces this one.
+      // The next report replaces this one.
       log.debug({ reason: (error as Error).message }, "cannot report the scrape targets");
     }
   }

@@ -12,7 +12,6 @@ const selection =
 export function addAcknowledge(alert: Command, choose: Choose): void {
   alert
     .command("ack <matcher...>")
-    .alias("acknowledge")
     .summary("stop the repeats of firing alerts until they resolve")
     .description(
       `Acknowledges alerts that are firing now. Their notifications are no longer repeated, but their end is sent. ${selection}`,
@@ -41,7 +40,6 @@ export function addAcknowledge(alert: Command, choose: Choose): void {
     );
   alert
     .command("unack <matcher...>")
-    .alias("unacknowledge")
     .summary("undo an acknowledgement")
     .description(`Lets the notifications of acknowledged alerts repeat again. ${selection}`)
     .addHelpText(

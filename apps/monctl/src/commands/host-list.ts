@@ -1,4 +1,3 @@
-import { Code, ConnectError } from "@connectrpc/connect";
 import {
   type Host,
   HostOrder,
@@ -184,18 +183,14 @@ async function storedHosts(broker: Broker, prefix: string): Promise<{ hosts: Hos
   return { hosts, total };
 }
 
-/** Fetches the hosts that have a health state. An older broker that lacks `FindHosts` has none. */
+/** Fetches the hosts that have a health state. */
 async function watchedHosts(broker: Broker, text: string): Promise<readonly WatchedHost[]> {
   const hosts: WatchedHost[] = [];
   const request = { text, order: HostOrder.STATE, pageSize: watchedPageSize };
-  try {
-    for await (const page of eachPage((pageToken) =>
-      broker.hosts.findHosts({ ...request, pageToken }, broker.call),
-    ))
-      for (const host of page.hosts) if (host.key.startsWith(text)) hosts.push(host);
-  } catch (error) {
-    if (ConnectError.from(error).code !== Code.Unimplemented) throw error;
-  }
+  for await (const page of eachPage((pageToken) =>
+    broker.hosts.findHosts({ ...request, pageToken }, broker.call),
+  ))
+    for (const host of page.hosts) if (host.key.startsWith(text)) hosts.push(host);
   return hosts;
 }
 

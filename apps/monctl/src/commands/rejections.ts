@@ -1,8 +1,8 @@
-import { type ListRejectionsResponse, Reason, type RejectionGroup } from "@mon/proto";
+import type { ListRejectionsResponse, RejectionGroup } from "@mon/proto";
 import type { Command } from "commander";
 import { type Choose, commonFormats, showOnce } from "../context.ts";
 import { examples } from "../help.ts";
-import { enumWord, jsonInteger } from "../json.ts";
+import { jsonInteger } from "../json.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import { formatInstant } from "../time.ts";
@@ -62,11 +62,6 @@ function listView({ groups, silentBrokerIds }: ListRejectionsResponse): View {
   };
 }
 
-/** Brokers of earlier releases send only the enum. */
-function reasonOf({ cause, reason }: RejectionGroup): string {
-  return cause || enumWord(Reason, reason);
-}
-
 function documentOf(group: RejectionGroup): Record<string, unknown> {
   const { hostId, address, protocol, effect, name, message, remedy } = group;
   return {
@@ -74,7 +69,7 @@ function documentOf(group: RejectionGroup): Record<string, unknown> {
     address,
     protocol,
     effect,
-    reason: reasonOf(group),
+    reason: group.cause,
     metric: name,
     count: jsonInteger(group.count),
     firstMs: jsonInteger(group.firstMs),
@@ -87,7 +82,7 @@ function documentOf(group: RejectionGroup): Record<string, unknown> {
 function rowOf(group: RejectionGroup): string[] {
   const { hostId, address, protocol, name, count, lastMs, message } = group;
   const last = formatInstant(Number(lastMs - (lastMs % 1_000n)));
-  return [hostId, address, protocol, reasonOf(group), name, String(count), last, message].map(
+  return [hostId, address, protocol, group.cause, name, String(count), last, message].map(
     (cell) => printable(cell) || "-",
   );
 }

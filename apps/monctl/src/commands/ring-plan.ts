@@ -61,7 +61,7 @@ async function fetchPlan(context: Context, { add = [], remove = [] }: PlanOption
   if (members.size === 0)
     throw new MonctlError("MONCTL_USAGE", "the plan removes all members: at least one must remain");
   const preview = previewRing(ringOf(before), ringOf({ ...before, members: [...members.values()] }));
-  // Older brokers cannot estimate the size, and the plan is still useful without it.
+  // The plan is still useful if the size cannot be estimated.
   const size = await admin.estimateCopySize({}, call).catch(() => undefined);
   return planView(
     preview,

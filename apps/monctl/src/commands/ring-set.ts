@@ -1,6 +1,6 @@
 import { type RingState as ClusterRing, previewRing, ringOf } from "@mon/cluster";
 import { allowsZoneQuorum, coverageProblem } from "@mon/cluster/internal";
-import { type ListMembersResponse, MemberState, type ZoneQuorum } from "@mon/proto";
+import type { ListMembersResponse, ZoneQuorum } from "@mon/proto";
 import type { Command } from "commander";
 import { confirmed } from "../confirm.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
@@ -80,14 +80,10 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
     await admin.getRing({}, call),
     await admin.listMembers({}, call),
   ];
-  if (settings.shardByHost !== undefined) assertUpgraded(members);
-  // An older broker would ignore the setting. A newer one names the members that have to be upgraded.
-  if (settings.zoneQuorum !== undefined && zoneQuorum === undefined)
+  if (settings.zoneQuorum !== undefined && isStoreShared)
     throw new MonctlError(
       "MONCTL_CONFLICT",
-      isStoreShared
-        ? "--zone-quorum is only for embedded stores: brokers that share a Redis keep no copies"
-        : "--zone-quorum needs 0.5.0 on all brokers: upgrade them first",
+      "--zone-quorum is only for embedded stores: brokers that share a Redis keep no copies",
     );
   const before = clusterRing(ring);
   const after = ringWith(before, settings, isStoreShared);
@@ -164,16 +160,6 @@ function zoneProblem(
     silent,
   );
   return problem && printable(problem);
-}
-
-/** The cluster refuses the change too, but only after the check of disk space, which older brokers cannot answer. */
-function assertUpgraded(members: ListMembersResponse["members"]): void {
-  const older = members.filter(
-    ({ facts, state }) => state !== MemberState.LEFT && /^0\.[0-3]\./.test(facts?.version ?? ""),
-  );
-  if (older.length === 0) return;
-  const names = printable(older.map(({ facts }) => facts?.nodeId).join(", "));
-  throw new MonctlError("MONCTL_CONFLICT", `--shard-by needs 0.4.0 on all brokers: upgrade ${names} first`);
 }
 
 /** Parses the options of `ring set`. @throws {MonctlError} MONCTL_USAGE for an invalid value */

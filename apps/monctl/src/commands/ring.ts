@@ -37,7 +37,7 @@ export function addRing(program: Command, choose: Choose): void {
         showOnce(context, async () => {
           const { admin, call } = await context.broker();
           const response = await admin.getRing({ stale: options.stale ?? false }, call);
-          // Brokers before 0.4.0 do not have this call.
+          // The ring is shown even if the sizes are unavailable.
           const sizes = await admin.listStoreSizes({}, call).catch(() => undefined);
           return ringView(response, sizes?.stores ?? []);
         }),

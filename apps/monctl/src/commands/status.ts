@@ -11,15 +11,7 @@ import type { Command } from "commander";
 import { availabilityDocument, availabilityText } from "../availability.ts";
 import { backupDocument, backupRows } from "../backup-status.ts";
 import { type Choose, commonFormats, showOnce, showRepeatedly } from "../context.ts";
-import {
-  findingDocument,
-  findingLines,
-  findingsOf,
-  isAboutHosts,
-  isAlert,
-  isTrouble,
-  summaryOf,
-} from "../findings.ts";
+import { findingDocument, findingLines, isAboutHosts, isAlert, isTrouble, summaryOf } from "../findings.ts";
 import { examples, watchOption } from "../help.ts";
 import { enumWord, jsonInteger } from "../json.ts";
 import type { Style } from "../output.ts";
@@ -53,11 +45,11 @@ export function addStatus(program: Command, choose: Choose): void {
           const broker = await context.broker();
           const status = await broker.admin.status({}, broker.call);
           // A store that is nearly full still works. The alert MonRedisFull makes the check fail if that lasts.
-          const findings = findingsOf(status).filter(
+          const findings = status.findings.filter(
             (one) => !isAboutHosts(one) && one.kind !== "store_filling",
           );
           isTroubled = status.state !== BrokerState.SERVING || findings.some(isTrouble);
-          // Older brokers lack this call.
+          // The status is shown even if the disk cannot be measured.
           const disk =
             status.store?.kind === "level"
               ? await broker.admin.getDiskSpace({}, broker.call).catch(() => undefined)
@@ -94,7 +86,7 @@ function healthSentence(status: StatusResponse): string {
   const isRefusing = status.refusesReports && status.state === BrokerState.DEGRADED;
   const does = isRefusing ? "refuses reports" : `is ${enumWord(BrokerState, status.state)}`;
   const doing = `Broker ${printable(status.brokerId)} ${does}`;
-  const findings = findingsOf(status);
+  const { findings } = status;
   // An alert's summary may begin with a host name, so it is not capitalised.
   if (findings[0] !== undefined && isAlert(findings[0])) return `${summaryOf(findings)}. ${doing}.`;
   if (findings.length > 0) return `${doing}: ${summaryOf(findings)}.`;
@@ -109,7 +101,7 @@ function healthSentence(status: StatusResponse): string {
 }
 
 function statusText(status: Status, headers: boolean, style: Style): string {
-  const findings = findingsOf(status);
+  const { findings } = status;
   const isHealthy = status.state === BrokerState.SERVING && !findings.some(isTrouble);
   const lines = [
     style(isHealthy ? "good" : "bad", healthSentence(status)),
@@ -241,7 +233,7 @@ function statusDocument(status: Status): Record<string, unknown> {
     state: enumWord(BrokerState, status.state),
     health: healthSentence(status),
     refusesReports: status.refusesReports,
-    findings: findingsOf(status).map(findingDocument),
+    findings: status.findings.map(findingDocument),
     problems: status.problems,
     timeMs: jsonInteger(status.timeMs),
     uptimeMs: jsonInteger(status.uptimeMs),

@@ -146,7 +146,7 @@ function addJoin(token: Command, choose: Choose): void {
         showOnce(context, async () => {
           const { admin, call } = await context.broker();
           const made = await admin.createJoinToken({ nodeId, ttlMs: ttlOf(options.ttl) }, call);
-          // An older broker does not name the signer, because it always signs the certificate itself.
+          // The response has no address if the queried broker signs the certificate itself.
           const signer = made.agentAddress || new URL(context.settings.brokerUrl).host;
           const server = options.server ?? signer;
           const fingerprint = new X509Certificate(made.authority).fingerprint256

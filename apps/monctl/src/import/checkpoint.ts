@@ -18,7 +18,7 @@ export interface Checkpoint extends Step {
 interface SavedCheckpoint extends Omit<Checkpoint, "totals"> {
   readonly version: typeof version;
   readonly samples: number;
-  /** How many of the samples were duplicates. Releases before 0.3.0 do not write it. */
+  /** How many of the samples were duplicates. Default: 0. */
   readonly duplicate?: number;
   readonly metrics: readonly [string, MetricCount][];
   readonly renamed: readonly [string, string][];

@@ -3,6 +3,7 @@ import type { AddressInfo } from "node:net";
 import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
+import { Labels, queryInstant, queryRange, type SeriesSource } from "@mon/promql";
 import {
   AdminService,
   BrokerState,
@@ -29,7 +30,6 @@ import {
 type Services = {
   admin: Partial<ServiceImpl<typeof AdminService>>;
   query: Partial<ServiceImpl<typeof QueryService>>;
-  /** Absent by default, as in older brokers. */
   promql: Partial<ServiceImpl<typeof PromqlService>>;
   monitor: Partial<ServiceImpl<typeof MonitorService>>;
   scaling: Partial<ServiceImpl<typeof ScalingService>>;
@@ -77,7 +77,7 @@ export async function startBroker(replaced: Partial<Services> = {}): Promise<Tes
   const routes = (router: ConnectRouter): void => {
     router.service(AdminService, { ...admin, ...clusterOf(() => address), ...replaced.admin });
     router.service(QueryService, { ...query, ...replaced.query });
-    if (replaced.promql !== undefined) router.service(PromqlService, replaced.promql);
+    router.service(PromqlService, { ...promql, ...replaced.promql });
     router.service(MonitorService, { ...monitor, ...replaced.monitor });
     router.service(ScalingService, { ...scaling, ...replaced.scaling });
     router.service(HostService, { ...hosts, ...replaced.hosts });
@@ -131,6 +131,50 @@ async function* recorded<T extends object>(messages: AsyncIterable<T>, record: (
   }
 }
 
+/** Selects from the data set by the metric's name alone. */
+const source: SeriesSource = {
+  async *select({ matchers }) {
+    const wanted = matchers.find(({ label }) => label === "__name__")?.value;
+    for (const own of Map.groupBy(reports, ({ hostId }) => hostId).values())
+      for (const [index, { name, labels }] of own[0]!.samples.entries()) {
+        if (name !== wanted) continue;
+        const names = [
+          { name: "__name__", value: name },
+          ...labels,
+          { name: "instance", value: own[0]!.hostId },
+        ];
+        const timestampsMs = Float64Array.from(own, ({ timestampMs }) => Number(timestampMs));
+        const values = Float64Array.from(own, ({ samples }) => samples[index]!.value);
+        yield [{ labels: Labels.of(names), timestampsMs, values }];
+      }
+  },
+};
+
+const promql: Partial<ServiceImpl<typeof PromqlService>> = {
+  async *evaluate(request) {
+    const times = {
+      startMs: Number(request.startMs),
+      endMs: Number(request.endMs),
+      stepMs: Number(request.stepMs),
+    };
+    const instant = times.stepMs === 0 ? await queryInstant(source, request.query, times.endMs) : undefined;
+    const found =
+      instant?.type === "vector"
+        ? instant.samples.map(({ labels, value }) => ({
+            labels,
+            timestampsMs: [times.endMs],
+            values: [value],
+          }))
+        : (await queryRange(source, request.query, times)).series;
+    const series = found.map(({ labels, timestampsMs, values }) => ({
+      labels: Array.from(labels, ([name, value]) => ({ name, value })),
+      timestampsMs: [...timestampsMs],
+      values: [...values],
+    }));
+    yield { series, summary: { series: series.length } };
+  },
+};
+
 const decision = {
   atMs: BigInt(dataStartMs),
   current: 3,
@@ -176,6 +220,7 @@ const scaling: Partial<ServiceImpl<typeof ScalingService>> = {
 };
 
 const admin: Partial<ServiceImpl<typeof AdminService>> = {
+  listSigners: () => ({}),
   status: () => ({
     brokerId: "b1",
     version: "0.1.0",

@@ -7,7 +7,7 @@
 /**
  * A request, file or option is invalid, and will be refused again if it is repeated. The message is meant for its author.
  *
- * Its `name` is `RangeError`, which released functions promise to throw. Code that blames a client must test for this class,
+ * Its `name` is `RangeError`, which the libraries document. Code that blames a client must test for this class,
  * because the JavaScript engine throws a `RangeError` for programming errors too.
  */
 export class InvalidInputError extends RangeError {

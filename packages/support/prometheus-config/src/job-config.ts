@@ -57,7 +57,7 @@ export function createJobReader(global: ConfigSection, options: JobOptions): (fi
     });
 }
 
-/** Earlier releases ignored two global fields. Applying them now would change the series of existing installations. */
+/** `--scrape-config` ignores two global fields, because applying them would change the series of existing installations. */
 function readScrapeOnlyGlobal(global: ConfigSection): Inherited {
   for (const name of ["target_limit", "metric_name_escaping_scheme"])
     global.skip("differs", name, "with --scrape-config, it applies only if a job sets it");
