@@ -1,5 +1,4 @@
-import { sha256 } from "@noble/hashes/sha2.js";
-import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+import { sha256 } from "js-sha256";
 import type { Points } from "./points.ts";
 import { encodeRecord, type RingRecord } from "./serialized-ring.ts";
 
@@ -20,9 +19,5 @@ export function fingerprintOf(record: RingRecord, points: Points): string {
     bytes.setUint16(i * POINT_BYTES + 4, points.owners[i]!, true);
   }
   // Browsers and edge workers have no synchronous SHA-256.
-  const hash = sha256
-    .create()
-    .update(utf8ToBytes(encodeRecord(record)))
-    .update(new Uint8Array(bytes.buffer));
-  return bytesToHex(hash.digest()).slice(0, 16);
+  return sha256.create().update(encodeRecord(record)).update(new Uint8Array(bytes.buffer)).hex().slice(0, 16);
 }

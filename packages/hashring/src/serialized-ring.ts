@@ -18,7 +18,7 @@ export function encodeRecord(record: RingRecord): string {
 
 /** The record as canonical JSON, preceded by the format version and the fingerprint. */
 export function encodeRing(record: RingRecord, fingerprint: string): string {
-  // Only `shardByHost` needs version 2, so earlier releases can read all other rings.
+  // Only `shardByHost` needs version 2. The version is part of the fingerprint, so that of all other rings must stay 1.
   const version = record.parameters.shardByHost ? FORMAT_VERSION : 1;
   return JSON.stringify({ version, fingerprint, ...canonical(record) });
 }

@@ -15,7 +15,10 @@ export function hasCommit(commit: string): boolean {
   return spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root }).status === 0;
 }
 
-/** Writes the sources of a commit into a directory, and links the dependencies that are installed now. */
+/**
+ * Writes the sources of a commit into a directory, and links the dependencies that are installed now. Those that only the last release
+ * needs, such as `@noble/hashes`, are development dependencies of this app.
+ */
 export async function extractRelease(commit: string, directory: string): Promise<void> {
   const archive = join(directory, "sources.tar");
   await run("git", ["archive", "--output", archive, commit], { cwd: root });
