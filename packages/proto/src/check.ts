@@ -4,8 +4,9 @@
  *
  * @packageDocumentation
  */
+
+export { MessageError, type MessageErrorCode } from "@mon/base";
 export { checkBinary } from "./check/binary-check.ts";
 export { messageFromJson } from "./check/json-message.ts";
 export { type JsonKind, JsonReader, shownText } from "./check/json-reader.ts";
-export { MessageError, type MessageErrorCode } from "./check/message-error.ts";
 export { type Instant, instantFromRfc3339 } from "./check/rfc3339.ts";

@@ -8,6 +8,7 @@ export {
   type FrameReaderOptions,
   frameHeadBytes,
   grpcFrame,
+  isPlainGrpc,
+  type RequestHead,
   writeFrameHead,
-} from "./frame-reader.ts";
-export { isPlainGrpc, type RequestHead } from "./plain-grpc.ts";
+} from "@mon/base";

@@ -4,11 +4,15 @@
  * incoming one.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { type ExchangeRequest, ExchangeRequestSchema, type RaftPeer, RaftService } from "@mon/proto";
-import { checkBinary } from "@mon/proto/check";
-import { frameHeadBytes, grpcFrame, writeFrameHead } from "@mon/proto/frames";
+import { frameHeadBytes, grpcFrame, writeFrameHead } from "@mon/base";
 import { type Identity, type Message, RaftError } from "@mon/raft";
 import { encodeBatch, formatVersion } from "./batch.ts";
+import {
+  type ExchangeRequest,
+  ExchangeRequestSchema,
+  type RaftPeer,
+  RaftService,
+} from "./gen/mon/v1/raft_pb.ts";
 import { peerFromIdentity } from "./identity.ts";
 
 /** The HTTP/2 path of the `Exchange` call. */
@@ -16,8 +20,8 @@ export const exchangePath: string = `/${RaftService.typeName}/${RaftService.meth
 
 /** The Protobuf tag of `batch`: field 3, length-delimited. */
 const batchTag = 0x1a;
-/** Limit on the elements of a request. This version has no repeated fields, so it only leaves room for fields of later ones. */
-const elementsMax = 100;
+/** The limit on a stream's first request, which has three ids. It bounds the work of decoding for a caller that is not yet verified. */
+const openingBytesMax = 64 * 1024;
 /** Maximum size of the varint that holds a batch's length, which is below 2^35. */
 const lengthBytesMax = 5;
 
@@ -76,9 +80,18 @@ export function batchOf(request: Uint8Array, sender: Uint8Array): Uint8Array | u
 }
 
 /** @throws {RaftError} RAFT_MALFORMED */
+export function decodeOpening(bytes: Uint8Array): ExchangeRequest {
+  if (bytes.length > openingBytesMax)
+    throw new RaftError(
+      "RAFT_MALFORMED",
+      `expected an opening of at most ${openingBytesMax} bytes, got ${bytes.length}`,
+    );
+  return decodeRequest(bytes);
+}
+
+/** @throws {RaftError} RAFT_MALFORMED */
 export function decodeRequest(bytes: Uint8Array): ExchangeRequest {
   try {
-    checkBinary(ExchangeRequestSchema, bytes, elementsMax);
     return fromBinary(ExchangeRequestSchema, bytes, { readUnknownFields: false });
   } catch (cause) {
     throw new RaftError("RAFT_MALFORMED", "the bytes are not a valid exchange request", { cause });

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { type RaftPeer, RaftPeerSchema } from "@mon/proto";
 import { type Identity, RaftError } from "@mon/raft";
+import { type RaftPeer, RaftPeerSchema } from "./gen/mon/v1/raft_pb.ts";
 
 const incarnationMax = 2n ** 48n - 1n;
 

@@ -1,8 +1,8 @@
 import { fromBinary } from "@bufbuild/protobuf";
-import { type ExchangeResponse, ExchangeResponseSchema } from "@mon/proto";
 import { type Identity, RaftError, type Timer } from "@mon/raft";
 import { batchFrame, exchangePath, openingFrame, senderField } from "./exchange-frames.ts";
 import { raftErrorFromCall } from "./failure.ts";
+import { type ExchangeResponse, ExchangeResponseSchema } from "./gen/mon/v1/raft_pb.ts";
 import { GrpcCall } from "./grpc-call.ts";
 import { assertSameCluster, identityFromPeer, peerFromIdentity } from "./identity.ts";
 import type { Outbox } from "./outbox.ts";

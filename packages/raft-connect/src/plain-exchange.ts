@@ -1,10 +1,10 @@
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import type { ConnectError } from "@connectrpc/connect";
-import type { ExchangeRequest } from "@mon/proto";
-import { type FrameReader, grpcFrame } from "@mon/proto/frames";
+import { type FrameReader, grpcFrame } from "@mon/base";
 import { type Clock, type NodeId, RaftError, type Timer } from "@mon/raft";
-import { batchOf, decodeRequest, senderField } from "./exchange-frames.ts";
+import { batchOf, decodeOpening, decodeRequest, senderField } from "./exchange-frames.ts";
 import { codeTrailer } from "./failure.ts";
+import type { ExchangeRequest } from "./gen/mon/v1/raft_pb.ts";
 import { framesOfPeer } from "./peer-frames.ts";
 
 /** An incoming call that is in progress. */
@@ -75,7 +75,7 @@ export class PlainExchange implements OpenCall {
     this.#frames.read(piece, (message) => {
       if (this.#isOver) return;
       if (this.#sender === undefined) {
-        this.#open(decodeRequest(message));
+        this.#open(decodeOpening(message));
         return;
       }
       const batch = batchOf(message, this.#sender);

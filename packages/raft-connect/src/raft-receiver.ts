@@ -4,14 +4,6 @@ import { crc32 } from "node:zlib";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ConnectRouter, type HandlerContext } from "@connectrpc/connect";
 import {
-  type ExchangeRequest,
-  type ExchangeResponse,
-  ExchangeResponseSchema,
-  type InstallSnapshotRequest,
-  type RaftPeer,
-  RaftService,
-} from "@mon/proto";
-import {
   type Clock,
   type Identity,
   type NodeId,
@@ -21,6 +13,14 @@ import {
 } from "@mon/raft";
 import { decodeBatch, formatVersion } from "./batch.ts";
 import { connectErrorFromFailure } from "./failure.ts";
+import {
+  type ExchangeRequest,
+  type ExchangeResponse,
+  ExchangeResponseSchema,
+  type InstallSnapshotRequest,
+  type RaftPeer,
+  RaftService,
+} from "./gen/mon/v1/raft_pb.ts";
 import { assertSameCluster, assertSamePeer, identityFromPeer, peerFromIdentity } from "./identity.ts";
 import { IncomingCall } from "./incoming-call.ts";
 import type { ConnectTransportOptions } from "./options.ts";

@@ -1,10 +1,10 @@
 import { crc32 } from "node:zlib";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { createClient } from "@connectrpc/connect";
-import { type InstallSnapshotRequestSchema, RaftService } from "@mon/proto";
 import type { SnapshotMessage } from "@mon/raft";
 import { encodeBatch, formatVersion } from "./batch.ts";
 import { raftErrorFromCall } from "./failure.ts";
+import { type InstallSnapshotRequestSchema, RaftService } from "./gen/mon/v1/raft_pb.ts";
 import { peerFromIdentity } from "./identity.ts";
 import type { PeerDeps } from "./outgoing-exchange.ts";
 import { PeerConnection } from "./peer-connection.ts";

@@ -3,9 +3,9 @@ import { createServer } from "node:http2";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { createClient, type Transport } from "@connectrpc/connect";
 import { connectNodeAdapter, createGrpcTransport, createGrpcWebTransport } from "@connectrpc/connect-node";
-import { type ExchangeRequestSchema, type ExchangeResponse, RaftService } from "@mon/proto";
 import { describe, expect, it } from "vitest";
 import { encodeBatch } from "../src/batch.ts";
+import { type ExchangeRequestSchema, type ExchangeResponse, RaftService } from "../src/gen/mon/v1/raft_pb.ts";
 import { ConnectTransport } from "../src/index.ts";
 import {
   type Addresses,

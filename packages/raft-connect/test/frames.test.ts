@@ -1,10 +1,10 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { ExchangeRequestSchema } from "@mon/proto";
-import { frameHeadBytes, grpcFrame } from "@mon/proto/frames";
+import { frameHeadBytes, grpcFrame } from "@mon/base";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeBatch } from "../src/batch.ts";
-import { batchFrame, batchOf, openingFrame, senderField } from "../src/exchange-frames.ts";
+import { batchFrame, batchOf, decodeOpening, openingFrame, senderField } from "../src/exchange-frames.ts";
+import { ExchangeRequestSchema } from "../src/gen/mon/v1/raft_pb.ts";
 import { peerFromIdentity } from "../src/identity.ts";
 import { framesOfPeer } from "../src/peer-frames.ts";
 import { message as anyMessage, check } from "./arbitraries.ts";
@@ -34,6 +34,12 @@ it.each([
   expect(() => read(bytes, [64], 100)).toThrow(
     expect.objectContaining({ name: "RaftError", code: "RAFT_MALFORMED" }),
   );
+});
+
+it("an oversized opening is refused before it is decoded", () => {
+  const opening = (nodeId: string) => openingFrame({ ...identity, nodeId }, "b").subarray(frameHeadBytes);
+  expect(decodeOpening(opening("a")).sender?.nodeId).toBe("a");
+  expect(() => decodeOpening(opening("a".repeat(70_000)))).toThrow(/opening of at most 65536 bytes/);
 });
 
 describe("requests of an exchange", () => {

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { RaftService } from "@mon/proto";
 import { describe, expect, it } from "vitest";
 import { encodeBatch } from "../src/batch.ts";
+import { RaftService } from "../src/gen/mon/v1/raft_pb.ts";
 import { type Addresses, HandClock, heartbeat, snapshotMessage, startSite } from "./support.ts";
 
 const MiB = 1 << 20;

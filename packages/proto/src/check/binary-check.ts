@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import type { DescMessage } from "@bufbuild/protobuf";
-import { MessageError, pathOf, tooManyElements } from "./message-error.ts";
+import { MessageError } from "@mon/base";
+import { pathOf, tooManyElements } from "./field-errors.ts";
 import { type FieldPlan, type MessagePlan, planOf, WireType } from "./message-plan.ts";
 
 /** The maximum nesting depth of messages and groups, as in common decoders. */

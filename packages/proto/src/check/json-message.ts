@@ -9,8 +9,9 @@ import {
   type MessageShape,
   ScalarType,
 } from "@bufbuild/protobuf";
+import { MessageError } from "@mon/base";
+import { pathOf } from "./field-errors.ts";
 import { JsonReader, shownText } from "./json-reader.ts";
-import { MessageError, pathOf } from "./message-error.ts";
 
 /**
  * Decodes a message from JSON, after checking that the input is UTF-8 and does not have too many values.

@@ -1,5 +1,6 @@
 import { Buffer, isUtf8 } from "node:buffer";
-import { MessageError, pathOf, tooManyElements } from "./message-error.ts";
+import { MessageError } from "@mon/base";
+import { pathOf, tooManyElements } from "./field-errors.ts";
 
 /** The maximum nesting depth of objects and lists, as in common decoders. */
 const depthMax = 100;

@@ -1,4 +1,4 @@
-import { MessageError } from "./check/message-error.ts";
+import { MessageError } from "./message-error.ts";
 
 /** The size of the prefix of each message: a compression flag and the length. */
 export const frameHeadBytes = 5;
@@ -150,4 +150,23 @@ export function writeFrameHead(frame: Uint8Array, messageBytes: number): void {
   frame[2] = messageBytes >>> 16;
   frame[3] = messageBytes >>> 8;
   frame[4] = messageBytes;
+}
+
+/** The parts of an HTTP/2 request that say which protocol it speaks. Node's `Http2ServerRequest` has them. */
+export interface RequestHead {
+  readonly method: string;
+  /** The keys are in lower case. */
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+}
+
+/** Whether a call is plain gRPC over HTTP/2: binary, uncompressed, without a deadline. Connect serves all others. */
+export function isPlainGrpc({ headers, method }: RequestHead): boolean {
+  const type = headers["content-type"];
+  const encoding = headers["grpc-encoding"];
+  return (
+    method === "POST" &&
+    (type === "application/grpc" || type === "application/grpc+proto") &&
+    (encoding === undefined || encoding === "identity") &&
+    headers["grpc-timeout"] === undefined
+  );
 }

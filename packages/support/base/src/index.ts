@@ -11,6 +11,16 @@ export { closestNames, editDistance } from "./closest-names.ts";
 export { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
 export { type DurationOptions, durationUnits, formatDuration, parseDuration } from "./duration.ts";
 export { freeBuffer, freeIfWhole } from "./free-buffer.ts";
+export {
+  FrameReader,
+  type FrameReaderOptions,
+  frameHeadBytes,
+  grpcFrame,
+  isPlainGrpc,
+  type RequestHead,
+  writeFrameHead,
+} from "./grpc-frames.ts";
+export { MessageError, type MessageErrorCode } from "./message-error.ts";
 export { asNewerVersion, isNewerVersion } from "./newer-version.ts";
 export { sleep } from "./sleep.ts";
 export { TokenBucket } from "./token-bucket.ts";
