@@ -21,7 +21,6 @@ export { MemoryRuleStore } from "./memory-rule-store.ts";
 export { AlertFeed } from "./notify/alert-feed.ts";
 export { alertListUrl, alertUrl } from "./notify/alert-url.ts";
 export type { GroupingOptions, Notification } from "./notify/grouping.ts";
-export { NotificationGroups } from "./notify/notification-groups.ts";
 export { createSilencer, type Silence } from "./notify/silence.ts";
 export {
   notificationText,

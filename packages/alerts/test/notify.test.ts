@@ -2,8 +2,9 @@ import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
 import { type Alert, fingerprintOf } from "../src/evaluate/alert.ts";
 import { AlertFeed } from "../src/notify/alert-feed.ts";
+import { Channel, keyOf } from "../src/notify/channel.ts";
 import { groupingDefaults } from "../src/notify/grouping.ts";
-import { NotificationGroups } from "../src/notify/notification-groups.ts";
+import { NotificationLog } from "../src/notify/notification-log.ts";
 import { createSilencer } from "../src/notify/silence.ts";
 import { webhookMessage } from "../src/notify/webhook-message.ts";
 import { WebhookTemplate } from "../src/notify/webhook-template.ts";
@@ -31,21 +32,34 @@ const resolved = (host: string, atMs: number): Alert =>
   alertOf(host, { state: "resolved", resolvedAtMs: atMs });
 const nothing = (): boolean => false;
 
+/** A channel to one receiver, with a log of its own. */
+function receiver(options = groupingDefaults) {
+  const log = new NotificationLog();
+  const channel = new Channel("", { ...options, sendResolved: true }, log);
+  const plan = (alerts: readonly Alert[], isSilenced: (labels: Labels) => boolean, nowMs: number) => {
+    const keys = new Set(alerts.map(keyOf));
+    log.prune((key) => keys.has(key), nowMs);
+    channel.update(alerts, nowMs);
+    return channel.due({ isMuted: ({ labels }) => isSilenced(labels) }, nowMs);
+  };
+  return { channel, plan };
+}
+
 /** Plans the notifications at a time, marks them as delivered, and returns a short summary of each. */
 function tell(
-  groups: NotificationGroups,
+  groups: ReturnType<typeof receiver>,
   alerts: readonly Alert[],
   nowMs: number,
   isSilenced: (labels: Labels) => boolean = nothing,
 ): string[] {
   return groups.plan(alerts, isSilenced, nowMs).map((notification) => {
-    groups.taken(notification, nowMs);
+    groups.channel.delivered(notification, nowMs);
     return `${notification.status}: ${notification.alerts.map(({ labels, state }) => `${labels.get("host")} ${state}`).join(", ")}`;
   });
 }
 
 it("tells of a failure of many hosts in one message, then of changes, repeats and the end", () => {
-  const groups = new NotificationGroups(groupingDefaults);
+  const groups = receiver();
   expect(tell(groups, [alertOf("a")], 0)).toEqual([]);
   expect(tell(groups, [alertOf("a"), alertOf("b")], 30 * second)).toEqual(["firing: a firing, b firing"]);
   expect(tell(groups, [alertOf("a"), alertOf("b"), alertOf("c")], minute)).toEqual([]);
@@ -60,12 +74,12 @@ it("tells of a failure of many hosts in one message, then of changes, repeats an
 });
 
 it("repeats a message that was not taken, each time after a longer wait", () => {
-  const groups = new NotificationGroups({ ...groupingDefaults, groupWaitMs: 0 });
+  const groups = receiver({ ...groupingDefaults, groupWaitMs: 0 });
   const triedAt: number[] = [];
   for (let nowMs = 0; nowMs <= minute; nowMs += second) {
     for (const notification of groups.plan([alertOf("a")], nothing, nowMs)) {
       triedAt.push(nowMs / second);
-      groups.refused(notification, nowMs);
+      groups.channel.failed(notification, nowMs, true);
     }
   }
   expect(triedAt).toEqual([0, 5, 15, 35]);
@@ -73,17 +87,17 @@ it("repeats a message that was not taken, each time after a longer wait", () => 
 });
 
 it("tells the end of an alert that another broker has told, and of none that was never told", () => {
-  const taken = new NotificationGroups(groupingDefaults);
+  const taken = receiver();
   // It has waited long enough to be due at once, but this broker does not deliver it.
   expect(taken.plan([alertOf("a")], () => false, hour)).toHaveLength(1);
   expect(tell(taken, [resolved("a", hour)], hour + 30 * second)).toEqual(["resolved: a resolved"]);
-  const short = new NotificationGroups(groupingDefaults);
+  const short = receiver();
   expect(tell(short, [alertOf("a")], 0)).toEqual([]);
   expect(tell(short, [resolved("a", second)], minute)).toEqual([]);
 });
 
 it("does not repeat what another broker has told all receivers", () => {
-  const groups = new NotificationGroups(groupingDefaults);
+  const groups = receiver();
   const told = alertOf("a", { notifiedAtMs: minute });
   expect(tell(groups, [told], hour)).toEqual([]);
   expect(tell(groups, [told], 2 * hour)).toEqual([]);
@@ -92,7 +106,7 @@ it("does not repeat what another broker has told all receivers", () => {
 });
 
 it("keeps silenced alerts back, and tells of them when the silence ends", () => {
-  const groups = new NotificationGroups({ ...groupingDefaults, groupWaitMs: 0 });
+  const groups = receiver({ ...groupingDefaults, groupWaitMs: 0 });
   const silence = {
     id: "1",
     createdBy: "",

@@ -281,7 +281,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
    * Sends the list of a scraper's targets, which brokers serve at `/api/v1/targets`. The list is neither buffered nor retried, and nothing is
    * sent while no broker is connected. Repeat the call at least once a minute, and after the event `connected`.
    *
-   * @throws {ConnectError} if the broker refuses a part; UNIMPLEMENTED before version 0.3.0
+   * @throws {ConnectError} if the broker refuses a part
    */
   async reportTargets(
     parts: readonly TargetReport[],

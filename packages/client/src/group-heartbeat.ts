@@ -22,7 +22,7 @@ export async function sendGroupHeartbeat(
     return await calls?.shareTargets({ heartbeat }, options);
   } catch (error) {
     const { code, rawMessage } = ConnectError.from(error);
-    if (code === Code.Unimplemented) return { refusal: "it is older than 0.4.0" };
+    if (code === Code.Unimplemented) return { refusal: "it has no scrape groups" };
     return refusals.includes(code) ? { refusal: rawMessage } : undefined;
   }
 }

@@ -17,19 +17,11 @@ export {
 export { type LoopLag, watchLoopLag } from "./loop-lag.ts";
 export {
   MulticastSocket,
-  /** @deprecated Use {@link MulticastSocket}. */
-  MulticastSocket as MulticastDoor,
   type MulticastSocketOptions,
-  /** @deprecated Use {@link MulticastSocketOptions}. */
-  type MulticastSocketOptions as MulticastDoorOptions,
 } from "./multicast-socket.ts";
 export { createNodeProbes, type NodeProbesOptions } from "./node-probes.ts";
 export { ProcessProvider, type ProcessProviderOptions } from "./providers/process-provider.ts";
-export type {
-  /** @deprecated Use {@link RetryOptions}. */
-  RetryOptions as PatienceOptions,
-  RetryOptions,
-} from "./providers/retrying-service.ts";
+export type { RetryOptions } from "./providers/retrying-service.ts";
 export { WebhookProvider, type WebhookProviderOptions } from "./providers/webhook-provider.ts";
 export { createScanDialer } from "./scan-dialer.ts";
 export type { ScriptUser } from "./script-probe.ts";

@@ -121,18 +121,6 @@ export {
   ScanPace,
   type ScanPaceOptions,
 } from "./discovery/scan-pace.ts";
-export {
-  defaultMassFailureGuardOptions,
-  type GuardRound,
-  MassFailureGuard,
-  type MassFailureGuardOptions,
-} from "./legacy/mass-failure-guard.ts";
-export {
-  defaultProberDoubtOptions,
-  ProberDoubt,
-  type ProberDoubtOptions,
-} from "./legacy/prober-doubt.ts";
-export { type CutOff, SilenceDetector } from "./legacy/silence-detector.ts";
 export { defaultFlapDampingOptions, FlapDamping, type FlapDampingOptions } from "./registry/flap-damping.ts";
 export type {
   Host,
@@ -178,14 +166,14 @@ export {
 export { defaultVerdictOptions, type Verdict, type VerdictOptions, verdictOn } from "./registry/verdict.ts";
 export { type Outage, outagesOf } from "./silence/outage.ts";
 export {
-  defaultSilenceDetectorOptions,
+  defaultSilenceOptions,
   type FormerRhythm,
   freshMs,
   type HeardReport,
   type KeptRhythm,
   type MayEnd,
   type Reporting,
-  type SilenceDetectorOptions,
+  type SilenceOptions,
   type SilenceScan,
 } from "./silence/report-deadlines.ts";
 export { type KnownRhythm, ReportRhythm } from "./silence/report-rhythm.ts";

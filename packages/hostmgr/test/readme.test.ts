@@ -8,7 +8,7 @@ import {
   defaultScalingRunnerOptions,
   defaultScanPaceOptions,
   defaultSecondOpinionOptions,
-  defaultSilenceDetectorOptions,
+  defaultSilenceOptions,
   defaultVerdictOptions,
 } from "../src/index.ts";
 
@@ -30,7 +30,7 @@ describe("the README", () => {
     const defaults: Readonly<Record<string, object>> = {
       registry: { ...defaultVerdictOptions, ...defaultCheckThresholds },
       scheduler: defaultCheckSchedulerOptions,
-      silence: defaultSilenceDetectorOptions,
+      silence: defaultSilenceOptions,
       opinions: defaultSecondOpinionOptions,
       pace: defaultScanPaceOptions,
       runner: defaultScalingRunnerOptions,

@@ -72,19 +72,13 @@ export {
 export { type ChangeRefusalReason, RaftError, type RaftErrorCode, type RaftErrorOptions } from "./errors.ts";
 export type { FSM, FsmSnapshot } from "./fsm.ts";
 export {
-  /** @deprecated Import it from `@mon/raft/storage`. */
   type HardState,
-  /** @deprecated Import it from `@mon/raft/storage`. */
   initialHardState,
 } from "./hard-state.ts";
 export type {
-  /** @deprecated Import it from `@mon/raft/storage`. */
   LogBatch,
-  /** @deprecated Import it from `@mon/raft/storage`. */
   LogState,
-  /** @deprecated Import it from `@mon/raft/storage`. */
   LogStore,
-  /** @deprecated Import it from `@mon/raft/storage`. */
   TermRun,
 } from "./log-store.ts";
 export { MemoryLogStore } from "./memory/memory-log-store.ts";
@@ -113,18 +107,13 @@ export { systemClock } from "./node/system-clock.ts";
 export type { Random } from "./random.ts";
 export type { SnapshotMeta, SnapshotPoint } from "./snapshot.ts";
 export type {
-  /** @deprecated Import it from `@mon/raft/storage`. */
   SnapshotSink,
-  /** @deprecated Import it from `@mon/raft/storage`. */
   SnapshotStore,
 } from "./snapshot-store.ts";
 export type {
   Identity,
-  /** @deprecated Import it from `@mon/raft/storage`. */
   MetPeer,
-  /** @deprecated Import it from `@mon/raft/storage`. */
   StableState,
-  /** @deprecated Import it from `@mon/raft/storage`. */
   StableStore,
 } from "./stable-store.ts";
 export type { Transport, TransportHandler } from "./transport.ts";

@@ -5,7 +5,7 @@ import type { Silence } from "../notify/silence.ts";
 
 /** The author of a change. */
 interface Authored {
-  /** The identity that was verified. Versions before 0.5 do not keep it, so set it only when all members are newer. */
+  /** The identity that was verified. */
   readonly changedBy?: string | undefined;
 }
 

@@ -1,6 +1,5 @@
 import { hash } from "node:crypto";
 import { asNewerVersion } from "@mon/base";
-import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import type { Acknowledgement } from "../notify/acknowledgement.ts";
 import type { Silence } from "../notify/silence.ts";
 import {
@@ -35,7 +34,7 @@ interface Snapshot {
 }
 
 /** The silences, acknowledgements and rules that the members of a cluster agree on, as a state machine for `@mon/raft`. */
-export class AlertsFsm implements FSM<AlertsOutcome> {
+export class AlertsFsm {
   readonly #changed: () => void;
   #silences = new Map<string, Silence>();
   #rules = new Map<string, string>();
@@ -68,7 +67,7 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
   }
 
   /** @throws {Error} for a command of a newer version, which requires upgrading this member */
-  apply(entries: readonly Pick<Entry, "data">[]): readonly AlertsOutcome[] {
+  apply(entries: readonly { readonly data: Uint8Array }[]): readonly AlertsOutcome[] {
     const outcomes = entries.map(({ data }): AlertsOutcome => {
       const command = decodeAlertsCommand(data);
       const reason = typeof command === "string" ? command : this.#apply(command.change, command.atMs);
@@ -104,7 +103,7 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     return copy;
   }
 
-  snapshot(): FsmSnapshot {
+  snapshot(): { chunks(): Iterable<Uint8Array> } {
     const bytes = Buffer.from(this.text);
     return {
       chunks: function* () {

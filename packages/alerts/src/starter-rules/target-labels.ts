@@ -13,7 +13,7 @@ import { isStarterRule } from "./identity.ts";
 /** Returns, for the labels of each alert, those that all targets of its host share. It never rejects. */
 export type TargetLabels = (alerts: readonly Labels[], atMs: number) => Promise<readonly Labels[]>;
 
-/** Up to 0.3, a broker accepts 32 labels by default, and `ALERTS` adds one to the alert's. */
+/** `ALERTS` adds one label to the alert's, and must fit a broker that is limited to 32. */
 const labelsMax = 31;
 /** Tells a starter alert apart from a user's alert with the same labels. */
 const markLabel = "mon_rule";

@@ -143,15 +143,13 @@ export function alarmMessage({
   sinceMs,
   failing,
   of,
-  endsAtMs = 0,
 }: GuardAlarm): MessageInitShape<typeof wire.HostAlarmSchema> {
   const counts = { failing: BigInt(failing), watched: BigInt(of) };
-  return { ...counts, sinceMs: BigInt(sinceMs), endsAtMs: BigInt(endsAtMs) };
+  return { ...counts, sinceMs: BigInt(sinceMs) };
 }
 
 export function alarmOf(message: wire.HostAlarm | undefined): GuardAlarm | undefined {
   if (message === undefined) return undefined;
-  const { sinceMs, failing, watched, endsAtMs } = message;
-  const endsAt = Number(endsAtMs) || undefined;
-  return { sinceMs: Number(sinceMs), failing: Number(failing), of: Number(watched), endsAtMs: endsAt };
+  const { sinceMs, failing, watched } = message;
+  return { sinceMs: Number(sinceMs), failing: Number(failing), of: Number(watched) };
 }

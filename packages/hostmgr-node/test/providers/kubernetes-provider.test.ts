@@ -3,7 +3,7 @@ import { KubeConfig } from "@kubernetes/client-node";
 import { providerConformance } from "@mon/hostmgr/conformance";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { KubernetesApi } from "../../../../tools/harness/kubernetes-api.ts";
-import type { PatienceOptions } from "../../src/index.ts";
+import type { RetryOptions } from "../../src/index.ts";
 import { KubernetesProvider } from "../../src/kubernetes.ts";
 import { HastyClock } from "../support/hasty-clock.ts";
 
@@ -12,7 +12,7 @@ const options = { signal: new AbortController().signal };
 /** Creates a provider as in a pod, which finds the API server in its environment and its credentials in files. */
 function providerOf(
   { port, podFolder }: Pick<KubernetesApi, "port" | "podFolder">,
-  options: PatienceOptions = {},
+  options: RetryOptions = {},
 ): KubernetesProvider {
   const kubeConfig = new KubeConfig();
   vi.stubEnv("KUBERNETES_SERVICE_HOST", "127.0.0.1");

@@ -1,6 +1,5 @@
 import { hash } from "node:crypto";
 import { asNewerVersion } from "@mon/base";
-import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { isOver, type ScalingAction } from "./scaling-action.ts";
 import { decodeScalingCommand, type ScalingCommand, scalingCommandVersion } from "./scaling-command.ts";
 import type { ScalingDecision, ScalingPause } from "./scaling-decision.ts";
@@ -44,7 +43,7 @@ const overMax = 100;
 const decisionsMax = 500;
 
 /** The replicated state of scaling, as a state machine for `@mon/raft`. Applying a command is O(actions + decisions). */
-export class ScalingFsm implements FSM<ScalingOutcome> {
+export class ScalingFsm {
   #state = emptyScalingState;
   /** The hash of the current state, computed when it is needed. */
   #hash: string | undefined;
@@ -55,7 +54,7 @@ export class ScalingFsm implements FSM<ScalingOutcome> {
   }
 
   /** @throws {Error} for a command of a newer version: then this member has to be upgraded */
-  apply(entries: readonly Entry[]): readonly ScalingOutcome[] {
+  apply(entries: readonly { readonly data: Uint8Array }[]): readonly ScalingOutcome[] {
     return entries.map(({ data }) => {
       const decoded = decodeScalingCommand(data);
       switch (decoded.is) {
@@ -79,7 +78,7 @@ export class ScalingFsm implements FSM<ScalingOutcome> {
   }
 
   /** The empty state has no chunks, so that older members without this state machine accept the snapshot. */
-  snapshot(): FsmSnapshot {
+  snapshot(): { chunks(): Iterable<Uint8Array> } {
     const state = this.#state;
     return { chunks: () => (state === emptyScalingState ? [] : [encoded(state)]) };
   }

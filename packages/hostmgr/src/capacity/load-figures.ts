@@ -23,8 +23,8 @@ export const loadQueries: Readonly<Record<LoadFigure, string>> = {
   samples: rate("mon_intake_samples_total"),
   writeP99: p99("mon_intake_ack_duration_seconds", "mon_protocol_write_duration_seconds"),
   queryP99: p99("mon_query_duration_seconds"),
-  // The mean keeps a start from looking like load. Brokers of 0.4.0 have only the second metric.
-  cpu: `(max by (instance) (avg_over_time(${own("mon_cpu_time_ratio")}[5m])) and ${current("mon_cpu_time_ratio")}) or ${current("mon_cpu_utilization_ratio")}`,
+  // The mean keeps a start from looking like load.
+  cpu: `max by (instance) (avg_over_time(${own("mon_cpu_time_ratio")}[5m])) and ${current("mon_cpu_time_ratio")}`,
   memory: current("mon_memory_utilization_ratio"),
   series: `${current("mon_store_live_series")} or ${current("mon_store_series")}`,
   disk: `${current("mon_disk_used_bytes")} / ${usable}`,

@@ -15,14 +15,10 @@ export interface GuardAlarm {
   readonly failing: number;
   /** The watched hosts that are not down. */
   readonly of: number;
-  /** Only the deprecated `MassFailureGuard` sets this. */
-  readonly endsAtMs: number | undefined;
 }
 
 /** Why a broker keeps failing hosts suspect. */
 export interface Doubt {
-  /** Always 1, except from the deprecated `ProberDoubt`. */
-  readonly score: number;
   readonly sinceMs: number;
   readonly reason: string;
   /** Whether the broker may have lost its network. Then its checks are of no use to other brokers either. */
@@ -76,14 +72,14 @@ export class FailingHosts {
   get alarm(): GuardAlarm | undefined {
     const failing = this.#overdue.size;
     if (this.#doubt === undefined || failing < this.#alarmHostsMin) return undefined;
-    return { sinceMs: this.#doubt.sinceMs, failing, of: this.#standing.size, endsAtMs: undefined };
+    return { sinceMs: this.#doubt.sinceMs, failing, of: this.#standing.size };
   }
 
   get doubt(): Doubt | undefined {
     if (this.#doubt === undefined) return undefined;
     const { sinceMs, reason } = this.#doubt;
     const isCutOff = reason === "isolated" || reason === "cut off";
-    return { score: 1, sinceMs, reason: doubtTexts[reason], isCutOff };
+    return { sinceMs, reason: doubtTexts[reason], isCutOff };
   }
 
   /** Whether a remote host is late or failing, and not down yet. */

@@ -5,13 +5,7 @@ import type { CheckResult } from "../checks/check-state.ts";
 import type { Probes } from "../checks/probes.ts";
 import type { Confirmer, SecondOpinionOptions } from "../checks/second-opinion.ts";
 import type { PeerCounts } from "../decision/broker-condition.ts";
-import type { MassFailureGuardOptions } from "../legacy/mass-failure-guard.ts";
-import type { ProberDoubtOptions } from "../legacy/prober-doubt.ts";
-import {
-  defaultSilenceDetectorOptions,
-  type FormerRhythm,
-  type SilenceDetectorOptions,
-} from "../silence/report-deadlines.ts";
+import type { FormerRhythm, SilenceOptions } from "../silence/report-deadlines.ts";
 import type { Host } from "./host.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { HostRegistryOptions } from "./host-registry.ts";
@@ -58,32 +52,7 @@ export interface HostMonitorDeps {
 export interface HostMonitorOptions {
   readonly registry?: HostRegistryOptions;
   readonly scheduler?: Partial<CheckSchedulerOptions>;
-  /**
-   * `shareMax` and `hostsMin` are the defaults of `silence.silentShareMax` and `silence.silentHostsMin`. `windowMs` is the duration of
-   * `HostMonitor.force`.
-   */
-  readonly guard?: Partial<MassFailureGuardOptions>;
-  /**
-   * `failingShareMax` and `failingMin` set the same defaults as `guard`, and the lower value applies. A delay of the event loop above
-   * `loopLagMsMax` counts as a stall.
-   */
-  readonly doubt?: Partial<ProberDoubtOptions>;
   readonly opinions?: Partial<SecondOpinionOptions>;
   readonly writer?: HostWriterOptions;
-  readonly silence?: Partial<SilenceDetectorOptions>;
-}
-
-/** Fills in the options of `silence` from the thresholds of `guard` and `doubt`, and then from the defaults. */
-export function silenceOptionsOf({ guard, doubt, silence }: HostMonitorOptions): SilenceDetectorOptions {
-  const defaults = defaultSilenceDetectorOptions;
-  return {
-    ...defaults,
-    silentShareMax: lowerOf(guard?.shareMax, doubt?.failingShareMax) ?? defaults.silentShareMax,
-    silentHostsMin: lowerOf(guard?.hostsMin, doubt?.failingMin) ?? defaults.silentHostsMin,
-    ...silence,
-  };
-}
-
-function lowerOf(a: number | undefined, b: number | undefined): number | undefined {
-  return a === undefined || (b !== undefined && b < a) ? b : a;
+  readonly silence?: Partial<SilenceOptions>;
 }

@@ -6,8 +6,9 @@ import { SecondOpinions } from "../checks/second-opinion.ts";
 import { BrokerCondition } from "../decision/broker-condition.ts";
 import { type Doubt, FailingHosts, type GuardAlarm } from "../decision/failing-hosts.ts";
 import type { HeardReport, KeptRhythm } from "../silence/report-deadlines.ts";
+import { defaultSilenceOptions } from "../silence/report-deadlines.ts";
 import { type Host, type HostSighting, type HostSource, isHealth, type Maintenance } from "./host.ts";
-import { type HostMonitorDeps, type HostMonitorOptions, silenceOptionsOf } from "./host-monitor-options.ts";
+import type { HostMonitorDeps, HostMonitorOptions } from "./host-monitor-options.ts";
 import { type HostPage, type HostQuery, pageOf } from "./host-page.ts";
 import { isHistoryOnly, profileAfter, withOrigin } from "./host-profile.ts";
 import { HostRegistry, type RegistryTransition } from "./host-registry.ts";
@@ -60,7 +61,6 @@ const loopLagMsMax = 200;
  */
 export class HostMonitor {
   readonly #deps: HostMonitorDeps;
-  readonly #options: HostMonitorOptions;
   readonly #clock: MonitorClock;
   readonly #registry: HostRegistry;
   readonly #share: HostShare;
@@ -89,13 +89,12 @@ export class HostMonitor {
 
   constructor(deps: HostMonitorDeps, options: HostMonitorOptions = {}) {
     const { self, ownerOf, confirmer, agreed, propose, checksOf, formerRhythm } = deps;
-    const silence = silenceOptionsOf(options);
+    const silence = { ...defaultSilenceOptions, ...options.silence };
     const clock = new MonitorClock(deps.clock);
     const registry = new HostRegistry(options.registry);
     const condition = new BrokerCondition(clock.monotonicNow(), silence.scanMs, silence);
     const opinions = confirmer && new SecondOpinions(confirmer, () => clock.monotonicNow(), options.opinions);
     this.#deps = deps;
-    this.#options = options;
     this.#clock = clock;
     this.#registry = registry;
     this.#share = new HostShare(self, ownerOf);
@@ -343,12 +342,7 @@ export class HostMonitor {
     return await this.#writer.commit(key, this.#clock.now());
   }
 
-  /** @deprecated Use {@link commit}, which returns whether it has succeeded. */
-  async replicate(key: string): Promise<void> {
-    await this.commit(key);
-  }
-
-  /** Changes options at run time; see {@link HostRegistry.setHeartbeatMs} and `SilenceDetectorOptions`. */
+  /** Changes options at run time; see {@link HostRegistry.setHeartbeatMs} and `SilenceOptions`. */
   configure({
     heartbeatMs,
     shortLivedMs,
@@ -509,7 +503,7 @@ export class HostMonitor {
    */
   force(): number {
     if (this.#state !== "running") return 0;
-    this.#forcedUntilMs = this.#clock.monotonicNow() + (this.#options.guard?.windowMs ?? forcedMs);
+    this.#forcedUntilMs = this.#clock.monotonicNow() + forcedMs;
     this.#observe();
     this.#reports.scan();
     return this.#judge(true);
@@ -537,8 +531,7 @@ export class HostMonitor {
     if (this.#state !== "running") return;
     const atMs = this.#clock.monotonicNow();
     const lagMs = this.#deps.loopLagMs?.() ?? 0;
-    if (lagMs > (this.#options.doubt?.loopLagMsMax ?? loopLagMsMax))
-      this.#condition.interrupted(atMs - lagMs, atMs);
+    if (lagMs > loopLagMsMax) this.#condition.interrupted(atMs - lagMs, atMs);
     if (this.#observe()) this.#judge(this.#ticks++ % ticksPerSweep === 0);
     // Never rejects, and does nothing while a write is running.
     void this.#writer.write(atMs, this.#clock.now());

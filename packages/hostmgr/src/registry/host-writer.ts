@@ -119,11 +119,6 @@ export class HostWriter {
     this.#isWriting = false;
   }
 
-  /** @deprecated Use {@link commit}, which returns whether it has succeeded. */
-  async writeNow(key: string, atMs: number): Promise<void> {
-    await this.commit(key, atMs);
-  }
-
   /**
    * Like {@link write} for one host, but regardless of the limit and of commands in flight for other hosts.
    *

@@ -1,6 +1,5 @@
 import { hash } from "node:crypto";
 import { asNewerVersion } from "@mon/base";
-import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { type HostRecord, recordOfRow, rowOf } from "./host-record.ts";
 import { decodeHostsCommand, hostsCommandVersion } from "./hosts-command.ts";
 
@@ -36,7 +35,7 @@ const hostsMax = 100_000;
  * The replicated hosts, as a state machine for `@mon/raft`. Applying a command is O(hosts in the command). The hash is O(1): a
  * sum over the hosts, updated with each change. A snapshot has a line of JSON for each host, sorted by key.
  */
-export class HostsFsm implements FSM<HostsOutcome> {
+export class HostsFsm {
   #hosts = new Map<string, Agreed>();
   #sum = 0n;
   readonly #changed: (keys: readonly string[] | undefined) => void;
@@ -61,14 +60,14 @@ export class HostsFsm implements FSM<HostsOutcome> {
   }
 
   /** @throws {Error} for a command of a newer version: then this member has to be upgraded */
-  apply(entries: readonly Entry[]): readonly HostsOutcome[] {
+  apply(entries: readonly { readonly data: Uint8Array }[]): readonly HostsOutcome[] {
     const keys: string[] = [];
     const outcomes = entries.map(({ data }) => this.#applyOne(data, keys));
     if (keys.length > 0) this.#changed(keys);
     return outcomes;
   }
 
-  snapshot(): FsmSnapshot {
+  snapshot(): { chunks(): Iterable<Uint8Array> } {
     const hosts = [...this.#hosts.values()];
     return { chunks: () => linesOf(hosts) };
   }

@@ -4,7 +4,7 @@ import {
   type KeptRhythm,
   ReportDeadlines,
   type Reporting,
-  type SilenceDetectorOptions,
+  type SilenceOptions,
 } from "../silence/report-deadlines.ts";
 import type { HostMonitorDeps } from "./host-monitor-options.ts";
 import { mayEnd } from "./host-profile.ts";
@@ -38,7 +38,7 @@ export class ReportTracker {
   readonly #deadlines: ReportDeadlines;
   #shortLivedMs: number;
 
-  constructor(deps: ReportTrackerDeps, options: SilenceDetectorOptions) {
+  constructor(deps: ReportTrackerDeps, options: SilenceOptions) {
     const { clock, registry, condition } = deps;
     this.#deps = deps;
     this.scanMs = options.scanMs;
@@ -53,7 +53,7 @@ export class ReportTracker {
     });
   }
 
-  /** See {@link SilenceDetectorOptions.shortLivedMs}. */
+  /** See {@link SilenceOptions.shortLivedMs}. */
   get shortLivedMs(): number {
     return this.#shortLivedMs;
   }

@@ -46,7 +46,7 @@ export interface FormerRhythm extends KeptRhythm {
   readonly awayMs: number;
 }
 
-export interface SilenceDetectorOptions extends DoubtOptions {
+export interface SilenceOptions extends DoubtOptions {
   /** The interval at which hosts are scanned for overdue reports. Default 250 ms. */
   readonly scanMs: number;
   /** How long it may take until this broker learns of a report that another broker received. Default 0 ms. */
@@ -58,7 +58,7 @@ export interface SilenceDetectorOptions extends DoubtOptions {
   readonly shortLivedMs: number;
 }
 
-export const defaultSilenceDetectorOptions: SilenceDetectorOptions = Object.freeze({
+export const defaultSilenceOptions: SilenceOptions = Object.freeze({
   ...defaultDoubtOptions,
   scanMs: 250,
   newsDelayMs: 0,
@@ -122,7 +122,7 @@ export interface Expectation {
  * `decideDown` draws the conclusion. It does no I/O, and the caller supplies monotonic times.
  */
 export class ReportDeadlines {
-  #options: SilenceDetectorOptions;
+  #options: SilenceOptions;
   readonly #deps: ReportDeadlinesDeps;
   readonly #hosts = new Map<string, TrackedHost>();
   readonly #shortLived = new ShortLivedKinds();
@@ -130,13 +130,13 @@ export class ReportDeadlines {
   /** The earliest time at which any host can change its state. Earlier scans return at once. */
   #dueMs = Number.NEGATIVE_INFINITY;
 
-  constructor(nowMs: number, options: SilenceDetectorOptions, deps: ReportDeadlinesDeps) {
+  constructor(nowMs: number, options: SilenceOptions, deps: ReportDeadlinesDeps) {
     this.#scannedMs = nowMs;
     this.#options = options;
     this.#deps = deps;
   }
 
-  /** Changes {@link SilenceDetectorOptions.shortLivedMs} for hosts that stop from now on. */
+  /** Changes {@link SilenceOptions.shortLivedMs} for hosts that stop from now on. */
   setShortLivedMs(shortLivedMs: number): void {
     this.#options = { ...this.#options, shortLivedMs };
   }

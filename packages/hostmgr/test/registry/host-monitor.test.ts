@@ -537,11 +537,9 @@ describe("when many hosts fail at once", () => {
   });
 
   it.each([
-    [{ guard: { shareMax: 0.15 } }, 8, "suspect"],
-    [{ guard: { shareMax: 0.9 }, doubt: { failingShareMax: 0.15 } }, 8, "suspect"],
-    [{ guard: { shareMax: 0.15 }, silence: { silentShareMax: 0.9 } }, 8, "down"],
-    [{ guard: { hostsMin: 21 } }, 20, "down"],
-    [{ doubt: { failingMin: 21 } }, 20, "down"],
+    [{ silence: { silentShareMax: 0.15 } }, 8, "suspect"],
+    [{ silence: { silentShareMax: 0.9 } }, 8, "down"],
+    [{ silence: { silentHostsMin: 21 } }, 20, "down"],
   ])("with %j, %i of 20 are %s at first, and down after five minutes", async (options, count, state) => {
     await using world = await alone(20, options);
     for (const id of hostIds(count)) world.dead.add(id);

@@ -59,7 +59,7 @@ describe("a writer", () => {
     see("a");
     await writer.write(0);
     for (const key of ["b", "c"]) see(key);
-    for (const key of ["a", "b", "b"]) await writer.writeNow(key, 1);
+    for (const key of ["a", "b", "b"]) await writer.commit(key, 1);
     expect([...fsm.records()].map(({ key }) => key)).toEqual(["a", "b"]);
     expect(writes).toHaveLength(2);
   });
@@ -75,15 +75,15 @@ describe("a writer", () => {
       const { registry, fsm, writer, see, world } = setUp();
       const setExists = (exists: boolean) => (exists ? see("a") : registry.disinherit("a"));
       setExists(isKnown);
-      await writer.writeNow("a", 0);
+      await writer.commit("a", 0);
       const commit = Promise.withResolvers<void>();
       world.committed = commit.promise;
 
       setExists(!isKnown);
       writer.touched("a");
-      const change = first === "immediate" ? writer.writeNow("a", 1) : writer.write(1);
+      const change = first === "immediate" ? writer.commit("a", 1) : writer.write(1);
       setExists(isKnown);
-      const undo = writer.writeNow("a", 2);
+      const undo = writer.commit("a", 2);
       commit.resolve();
       await Promise.all([change, undo]);
 
@@ -95,7 +95,7 @@ describe("a writer", () => {
     const { fsm, writer, see, world } = setUp();
     see("a");
     world.fails = true;
-    await writer.writeNow("a", 1);
+    await writer.commit("a", 1);
     world.fails = false;
     await writer.write(1_000);
     expect(fsm.record("a")).toBeDefined();

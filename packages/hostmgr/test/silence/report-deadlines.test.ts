@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
-import { defaultSilenceDetectorOptions, ReportDeadlines } from "../../src/silence/report-deadlines.ts";
+import { defaultSilenceOptions, ReportDeadlines } from "../../src/silence/report-deadlines.ts";
 
 it.each([10_000, 15_000, 30_000, 60_000])(
   "an interval that grows to %i ms is learned in seven reports, also while reports may be missed",
   (intervalMs) => {
     for (const mayHaveMissed of [false, true]) {
-      const deadlines = new ReportDeadlines(0, defaultSilenceDetectorOptions, {
+      const deadlines = new ReportDeadlines(0, defaultSilenceOptions, {
         mayEnd: () => false,
         isDown: () => false,
         mayHaveMissed: () => mayHaveMissed,

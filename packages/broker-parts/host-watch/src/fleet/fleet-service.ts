@@ -99,6 +99,5 @@ function combinedAlarm(alarms: readonly GuardAlarm[]): GuardAlarm | undefined {
     sinceMs: Math.min(...alarms.map(({ sinceMs }) => sinceMs)),
     failing: alarms.reduce((sum, { failing }) => sum + failing, 0),
     of: alarms.reduce((sum, { of }) => sum + of, 0),
-    endsAtMs: undefined,
   };
 }
