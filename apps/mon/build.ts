@@ -12,11 +12,6 @@ await buildProgramPackage(import.meta.dirname, {
   // `npx @mon/broker` runs the command named `broker`.
   aliases: { broker: "mon" },
   helpers: { "follow-parent": "tools/harness/follow-parent.mjs" },
-  merged: [
-    "packages/broker-parts/query-node/src/engine.ts",
-    "packages/broker-parts/server/src/prometheus-api/engine.ts",
-  ],
-  common: ["apps/broker/src/common-chunk.ts"],
   workers: [
     "apps/broker/src/query-worker.ts",
     "packages/level-store/src/chunk-worker.ts",

@@ -30,10 +30,6 @@ export interface ProgramPackage {
   readonly aliases?: Readonly<Record<string, string>>;
   /** Programs that the commands start as child processes, by output file name. */
   readonly helpers?: Readonly<Record<string, string>>;
-  /** Dynamically imported source files that are needed together, and become one chunk. Their exports must not conflict. */
-  readonly merged?: readonly string[];
-  /** Source files whose imports go into the one chunk that all commands and helpers load. */
-  readonly common?: readonly string[];
   /** Source files of worker threads. A program finds each worker by name in its own folder. */
   readonly workers?: readonly string[];
   /** Built web apps that the programs serve. They are copied to `<app>/dist`. */
@@ -59,8 +55,6 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
     separate = {},
     aliases = {},
     helpers = {},
-    merged = [],
-    common = [],
     workers = [],
     pages = [],
     folders = {},
@@ -73,8 +67,6 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
     entryPoints: { ...commands, ...helpers },
     outdir: programs,
     splitting: true,
-    inject: [...common],
-    plugins: [mergedFiles(merged)],
   });
   const plugins = [separateFiles(separate)];
   for (const file of await bundle({ entryPoints: { ...standalone }, outdir: programs, plugins, ...smallest }))
@@ -128,23 +120,6 @@ function separateFiles(modules: Readonly<Record<string, string>>): Plugin {
         const name = kind === "dynamic-import" ? names.get(path.join(resolveDir, file)) : undefined;
         return name === undefined ? undefined : { path: `./${name}.js`, external: true };
       });
-    },
-  };
-}
-
-/** Points the dynamic imports of {@link ProgramPackage.merged} files to one module that re-exports them all. */
-function mergedFiles(sources: readonly string[]): Plugin {
-  const files = new Set(sources.map((source) => path.join(root, source)));
-  const contents = sources.map((source) => `export * from "./${source}";`).join("\n");
-  return {
-    name: "merged-files",
-    setup(build) {
-      build.onResolve({ filter: /^\..*\.ts$/ }, ({ path: file, resolveDir, kind }) =>
-        kind === "dynamic-import" && files.has(path.join(resolveDir, file))
-          ? { path: "merged", namespace: "merged" }
-          : undefined,
-      );
-      build.onLoad({ filter: /^/, namespace: "merged" }, () => ({ contents, resolveDir: root }));
     },
   };
 }

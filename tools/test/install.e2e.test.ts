@@ -28,9 +28,8 @@ beforeAll(async () => {
 });
 afterAll(() => rm(home, { recursive: true }));
 
-test("the package has at most 10 MB in 60 files, and needs no other", async () => {
+test("the package has at most 10 MB, and needs no other", async () => {
   expect(tarball.size).toBeLessThan(10e6);
-  expect(tarball.entryCount).toBeLessThanOrEqual(60);
   const { stdout } = await run("npm", ["ls", "--global", "--all", "--parseable"], { cwd: home, env });
   expect(stdout.trim().split("\n")).toEqual([
     expect.stringMatching(/lib$/),

@@ -98,7 +98,7 @@ async function main(): Promise<void> {
   restrictDirectory(config.dataDir);
   if (action === "recover") {
     const say = (text: string): void => void process.stdout.write(text);
-    const { recoverCluster } = await import("./member-code.ts");
+    const { recoverCluster } = await import("@mon/cluster-node/member");
     await recoverCluster(
       {
         config,
@@ -117,7 +117,7 @@ async function main(): Promise<void> {
   const audited = auditLogger(logger);
   const audit = new AuditLog(audited, () => performance.now());
   const identity = IdentityFile.open(config);
-  const member = identity && (await import("./member-code.ts"));
+  const member = identity && (await import("@mon/cluster-node/member"));
   const cluster =
     identity &&
     member &&

@@ -48,7 +48,7 @@ async function providerBy({
         [...cluster.state.members.values()]
           .filter(({ state }) => state === "active")
           .map(({ peerAddress }) => peerAddress);
-      const { LocalBrokers } = await import("../member-code.ts");
+      const { LocalBrokers } = await import("@mon/cluster-node/member");
       return new LocalBrokers({ config, directory, peers, authority });
     }
     case "webhook":

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-export type { ClusterNodeDeps } from "./cluster-member.ts";
+export { ClusterMember, type ClusterNodeDeps } from "./cluster-member.ts";
 export { OwnersTarget } from "./copies/owners-target.ts";
 export { Replication } from "./copies/replication.ts";
 export { listStoreSizes } from "./copies/store-sizes.ts";
