@@ -5,7 +5,7 @@ import { syncDirectory } from "./sync-directory.ts";
 /** The options of {@link replaceFile}. */
 export interface ReplaceOptions {
   /** Whether the file must survive a power cut. Default: true. */
-  readonly isSynced?: boolean;
+  readonly isSynced?: boolean | undefined;
   /** The permissions, before the umask. Default: only the owner may read and write. */
   readonly mode?: number;
 }
