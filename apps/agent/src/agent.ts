@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { arch, cpus, release, type } from "node:os";
 import type { AckDurability, MonClient, ReportInput } from "@mon/client";
 import { reportBytes } from "@mon/client/internal";
-import { Reason, type Rejection } from "@mon/proto";
+import { Reason } from "@mon/proto";
 import type { Logger } from "pino";
 import type { BufferedSender } from "./buffer/buffered-sender.ts";
 import type { Claimant } from "./claims/claimant.ts";
@@ -44,7 +44,7 @@ export interface AgentDeps {
   /** The agent sets its `clusterId` after registering with a broker. */
   readonly identityServer?: Pick<IdentityServer, "clusterId"> | undefined;
   /** Scrapes exporters and passes their samples to the client. It is undefined if there are no targets. */
-  readonly scraper?: Pick<Scraper, "run" | "once" | "keepsNonFinite"> | undefined;
+  readonly scraper?: Pick<Scraper, "run" | "once"> | undefined;
 }
 
 /** The outcome of the single report that `--once` sends. */
@@ -88,7 +88,6 @@ export class Agent {
   async run(intervalMs: number, signal: AbortSignal): Promise<void> {
     const { client, buffer, collection, claimant, log, hostId, scraper } = this.#deps;
     this.#logEvents();
-    this.#replaceRejectedValues();
     const written = new AbortController();
     const claiming = claimant?.run(written.signal);
     const isWanted = (collector: string): boolean => claimant?.holderOf(collector) === undefined;
@@ -129,11 +128,8 @@ export class Agent {
       if (failures.size === new Set(brokers).size) abort.abort();
     });
     const reasons: string[] = [];
-    let nonFinite = 0;
     client.on("rejected", ({ rejections }) => {
       for (const { field, message } of rejections) reasons.push(`${field}: ${message}`);
-      // A broker may be configured to reject a scraped NaN or infinity, which is not a failure of the agent.
-      if (scraper !== undefined) nonFinite += rejections.filter(isNonFinite).length;
     });
     await takeFirstReading(collection, firstReadingMs, signal);
     client.report(await readMachine(collection, hostId));
@@ -156,7 +152,7 @@ export class Agent {
     const taken = durability === "queued" ? "queued or stored" : "stored";
     const summary = `${hostId}: ${samples.sent} samples sent, ${samples.acked} ${taken}, ${samples.rejected} rejected`;
     return {
-      exitCode: samples.acked + nonFinite === samples.sent ? exitCodes.ok : exitCodes.incomplete,
+      exitCode: samples.acked === samples.sent ? exitCodes.ok : exitCodes.incomplete,
       summary: [summary, ...reasons].join("\n"),
     };
   }
@@ -181,18 +177,6 @@ export class Agent {
     );
   }
 
-  /** `intake.nan` and `intake.infinite` can reject scraped values. After the first such rejection, stale markers are sent in their place. */
-  #replaceRejectedValues(): void {
-    const { client, scraper } = this.#deps;
-    if (scraper === undefined) return;
-    client.on("rejected", ({ rejections }) => {
-      if (rejections.some(isNonFinite)) scraper.keepsNonFinite = false;
-    });
-    client.on("connected", () => {
-      scraper.keepsNonFinite = true;
-    });
-  }
-
   #logEvents(): void {
     const { client, log } = this.#deps;
     client.on("connected", ({ broker }) => log.info({ broker }, "connected"));
@@ -215,10 +199,6 @@ export class Agent {
       else log.debug(drop, "dropped");
     });
   }
-}
-
-function isNonFinite({ reason }: Rejection): boolean {
-  return reason === Reason.VALUE_NAN || reason === Reason.VALUE_INFINITE;
 }
 
 function reasonName(reason: Reason): string {

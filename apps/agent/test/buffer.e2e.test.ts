@@ -36,7 +36,7 @@ function nodeExporter(host: number): (sender: TestSender, timestampMs: number) =
     seriesOf(fleet, host).map(({ labels, next }) => [cache.seriesOf(seriesKey(new Map(labels))), next]),
   );
   return ({ buffer }, timestampMs) => {
-    const writer = new ReportWriter(`node-${host}`, true, ({ encoded }) => buffer.send(encoded));
+    const writer = new ReportWriter(`node-${host}`, ({ encoded }) => buffer.send(encoded));
     for (const series of cache.series) writer.add(series, timestampMs, values.get(series)!(), false);
     writer.flush();
   };

@@ -167,12 +167,11 @@ export class SimulatedAgent {
       share: this.#share,
       reachability: this.#reachability,
       clock,
-      keepsNonFinite: () => true,
       onResult() {},
       createScraper: () => ({
         target,
         rejection: undefined,
-        scrape: async (signal: AbortSignal, _: boolean, timestampMs = clock.now()) => {
+        scrape: async (signal: AbortSignal, timestampMs = clock.now()) => {
           const isUnreachable = this.unreachable.includes(host);
           await pause(clock, scrapeMs, signal);
           if (signal.aborted) return undefined;

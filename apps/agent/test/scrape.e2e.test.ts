@@ -21,7 +21,6 @@ const exporter = resolve(import.meta.dirname, "../../../.mon/node-exporter/bin/p
 /** A scraper of one job. */
 class TestScraper {
   readonly scraper: TargetScraper;
-  keepsNonFinite = true;
   reports: ReportInput[] = [];
   described: MetricDescription[] = [];
   failure: string | undefined;
@@ -45,7 +44,7 @@ class TestScraper {
   /** Scrapes once. Returns `up` and the exporter's samples as short lines, without the target's labels. */
   async scrape(): Promise<string[]> {
     this.reports = [];
-    this.failure = (await this.scraper.scrape(new AbortController().signal, this.keepsNonFinite))?.failure;
+    this.failure = (await this.scraper.scrape(new AbortController().signal))?.failure;
     return this.samples
       .filter(({ name }) => !name.startsWith("scrape_"))
       .map(({ name, labels: { job: _, instance: __, ...labels } = {}, value, stale }) =>
@@ -118,11 +117,9 @@ describe("a stale marker", () => {
     expect(await target.scrape()).toEqual([...markers, "up 1"]);
   });
 
-  it("replaces NaN and infinities only for a broker that rejects them", async () => {
-    const target = await scraperFor(["a NaN\nb -Inf", "a NaN\nb -Inf"]);
+  it("keeps NaN and infinities", async () => {
+    const target = await scraperFor(["a NaN\nb -Inf"]);
     expect(await target.scrape()).toEqual(["a NaN", "b -Infinity", "up 1"]);
-    target.keepsNonFinite = false;
-    expect(await target.scrape()).toEqual(["a stale", "b stale", "up 1"]);
   });
 });
 

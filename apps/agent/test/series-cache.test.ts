@@ -17,12 +17,7 @@ async function scrapeWith(cache: SeriesCache, body: string, isOpenMetrics: boole
   const reader = new LineReader(scrape, cache, isOpenMetrics);
   const failure = await reader.read(Buffer.from(body)).catch((error: Error) => error.message);
   const reports: ScrapeReport[] = [];
-  scrape.finish(
-    new ReportWriter("web-1", true, (report) => reports.push(report)),
-    [],
-    failure === undefined,
-    0,
-  );
+  scrape.finish(new ReportWriter("web-1", (report) => reports.push(report)), [], failure === undefined, 0);
   for (const report of reports)
     expect(Buffer.from(reportBytes(report, 0).bytes).equals(report.encoded.bytes)).toBe(true);
   return {

@@ -30,7 +30,6 @@ async function setUp() {
           if (!name.startsWith("scrape_")) lines.push(`${hostId} ${name} ${stale ? "stale" : value}`);
       },
     },
-    keepsNonFinite: () => true,
     onResult() {},
     onSync() {},
   });

@@ -7,7 +7,6 @@ import { refusedScrape, type ScrapeOutput, type ScrapeResult, TargetScraper } fr
 export interface ScrapeLoopDeps {
   readonly output: ScrapeOutput;
   readonly clock: Clock;
-  readonly keepsNonFinite: () => boolean;
   /** Without it, every target is scraped. */
   readonly claims?: LoopClaims | undefined;
   readonly onResult: (target: Target, result: ScrapeResult, previous: ScrapeResult | undefined) => void;
@@ -102,7 +101,7 @@ export class ScrapeLoop implements Loop {
   }
 
   async #scrapeUnlessRefused(target: Target): Promise<ScrapeResult | undefined> {
-    const { output, keepsNonFinite, claims } = this.#deps;
+    const { output, claims } = this.#deps;
     const refusal = claims && (await claims.refusalOf(target));
     if (refusal !== undefined) {
       // Stale markers would end the other agent's series.
@@ -112,7 +111,7 @@ export class ScrapeLoop implements Loop {
     }
     const former = claims && this.#scraper === undefined ? await claims.formerTargets(target) : [];
     if (this.#scraper?.target !== target) this.#scraper = new TargetScraper(target, output, this.#scraper);
-    return await this.#scraper.scrape(this.#stopped.signal, keepsNonFinite(), undefined, former);
+    return await this.#scraper.scrape(this.#stopped.signal, undefined, former);
   }
 
   async #scrapeAndReschedule(): Promise<void> {

@@ -46,22 +46,18 @@ export class ScrapeReport implements ReportInput {
  */
 export class ReportWriter {
   readonly #hostId: string;
-  readonly #keepsNonFinite: boolean;
   readonly #onReport: (report: ScrapeReport) => void;
   readonly #onOutcome: EncodedReport["onOutcome"];
   #timestampMs = 0;
   #samples = 0;
   #length = 0;
 
-  /** @param keepsNonFinite - if false, a stale marker replaces each NaN and infinity, so that the previous value does not stay current */
   constructor(
     hostId: string,
-    keepsNonFinite: boolean,
     onReport: (report: ScrapeReport) => void,
     onOutcome?: EncodedReport["onOutcome"],
   ) {
     this.#hostId = hostId;
-    this.#keepsNonFinite = keepsNonFinite;
     this.#onReport = onReport;
     this.#onOutcome = onOutcome;
   }
@@ -73,9 +69,8 @@ export class ReportWriter {
     if (isFull || timestampMs !== this.#timestampMs) this.flush();
     if (this.#samples++ === 0) this.#begin(timestampMs, neededBytes);
 
-    const isMarker = isStale || !(this.#keepsNonFinite || Number.isFinite(value));
     // Canonical Protobuf omits plus zero.
-    const valueBytes = isMarker || !Object.is(value, 0) ? fixed64FieldBytes : 0;
+    const valueBytes = isStale || !Object.is(value, 0) ? fixed64FieldBytes : 0;
     const length = key.length + valueBytes + (kind === undefined ? 0 : 2);
     const start = writeFieldHeader(buffer, this.#length, tags.sample, length);
     buffer.write(key, start + valueBytes, key.length, "latin1");
@@ -84,7 +79,7 @@ export class ReportWriter {
       const nameEnd = start + fieldEnd(key, 0);
       buffer.copyWithin(start, start + valueBytes, nameEnd + valueBytes);
       buffer[nameEnd] = tags.value;
-      if (isMarker) view.setBigUint64(nameEnd + 1, staleMarkerBits, true);
+      if (isStale) view.setBigUint64(nameEnd + 1, staleMarkerBits, true);
       else view.setFloat64(nameEnd + 1, value, true);
     }
     this.#length = start + length;

@@ -63,8 +63,6 @@ export function prepareScraper(settings: Settings, log: Logger): ScraperFactory 
 
 /** The scraping part of an agent: it runs the targets, reloads their configuration, and logs and reports their state. */
 export class Scraper {
-  /** Whether NaN and infinities are reported as they are. Set it to false for a broker that rejects them: they then end their series. */
-  keepsNonFinite = true;
   readonly #deps: ScraperDeps;
   readonly #manager: TargetManager;
   readonly #reporter: TargetReporter;
@@ -117,7 +115,6 @@ export class Scraper {
       claims: this.#claims,
       clock: systemClock,
       createSource: createTargetSource,
-      keepsNonFinite: () => this.keepsNonFinite,
       onResult: (target, result, previous) => this.#noteResult(target, result, previous),
       onSync: () => this.#noteSync(),
       group:

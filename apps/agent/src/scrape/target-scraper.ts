@@ -85,14 +85,12 @@ export class TargetScraper {
   /**
    * Scrapes the target and reports its samples. It never rejects.
    *
-   * @param keepsNonFinite - see {@link ReportWriter}
    * @param timestampMs - the timestamp of the samples; by default, the time at which the scrape begins
    * @param former - for the first scrape: the target under earlier labels, whose series end
    * @returns undefined if the signal has fired or the agent was paused before the response arrived; nothing is reported then
    */
   async scrape(
     signal: AbortSignal,
-    keepsNonFinite: boolean,
     timestampMs?: number,
     former?: readonly Target[],
   ): Promise<ScrapeResult | undefined> {
@@ -113,7 +111,7 @@ export class TargetScraper {
       failure = failureText(error);
     }
     const durationSeconds = (performance.now() - startMs) / 1_000;
-    const writer = new ReportWriter(target.hostId, keepsNonFinite, this.#output.report, this.#createTally());
+    const writer = new ReportWriter(target.hostId, this.#output.report, this.#createTally());
     scrape.finish(writer, this.#own, failure === undefined, durationSeconds);
     this.#dropped = scrape.rejection;
     if (reader?.hasNewMetadata) this.#described = undefined;
@@ -129,7 +127,7 @@ export class TargetScraper {
     if (gridPointMs !== undefined) for (const series of this.#own) series.isLive = true;
     // A marker must not have the timestamp of the last scrape.
     const timestampMs = Math.max(gridPointMs ?? Date.now(), this.#own[0]!.lastMs + 1);
-    const writer = new ReportWriter(this.target.hostId, true, this.#output.report);
+    const writer = new ReportWriter(this.target.hostId, this.#output.report);
     new Scrape(this.target, this.#cache, timestampMs).finish(writer, [], false, 0);
     this.close();
   }

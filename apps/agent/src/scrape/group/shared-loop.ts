@@ -9,8 +9,7 @@ import type { Share } from "./share.ts";
 type Scraping = Pick<TargetScraper, "target" | "rejection" | "scrape" | "end" | "close">;
 
 /** The dependencies of a {@link SharedLoop}. */
-export interface SharedLoopDeps<Scraper>
-  extends Pick<ScrapeLoopDeps, "keepsNonFinite" | "onResult" | "claims"> {
+export interface SharedLoopDeps<Scraper> extends Pick<ScrapeLoopDeps, "onResult" | "claims"> {
   readonly share: Share;
   readonly reachability: Pick<Reachability, "noteScrape">;
   readonly clock: Clock;
@@ -71,7 +70,7 @@ export class SharedLoop<Scraper extends Scraping> implements Loop {
   }
 
   async scrape(timestampMs?: number): Promise<void> {
-    const { createScraper, keepsNonFinite, onResult, reachability, claims } = this.#deps;
+    const { createScraper, onResult, reachability, claims } = this.#deps;
     const { target } = this;
     const refusal = claims && (await claims.refusalOf(target));
     this.#isRefused = refusal !== undefined;
@@ -84,7 +83,7 @@ export class SharedLoop<Scraper extends Scraping> implements Loop {
     }
     const former = claims && this.#scraper === undefined ? await claims.formerTargets(target) : [];
     if (this.#scraper?.target !== target) this.#scraper = createScraper(target, this.#scraper);
-    const result = await this.#scraper.scrape(this.#aborted.signal, keepsNonFinite(), timestampMs, former);
+    const result = await this.#scraper.scrape(this.#aborted.signal, timestampMs, former);
     if (result === undefined) return;
     reachability.noteScrape(this.sharedId, result.isUnreachable, result.durationSeconds * 1_000);
     onResult(target, result, this.last);
