@@ -206,5 +206,10 @@ function stringOf(value: unknown, path: string): string {
 /** The error names only the type of the value, which may be a secret. */
 function mismatch(path: string, expected: string, value: unknown): RangeError {
   const found = value instanceof Map ? "a mapping" : Array.isArray(value) ? "a list" : "a single value";
-  return new InvalidInputError(`${path}: expected ${expected}, got ${found}`);
+  // YAML reads a key that a no-break space follows as the start of a string.
+  const hint =
+    typeof value === "string" && value.includes(":\u00a0")
+      ? "; a colon is followed by a no-break space, U+00A0: type a usual one"
+      : "";
+  return new InvalidInputError(`${path}: expected ${expected}, got ${found}${hint}`);
 }

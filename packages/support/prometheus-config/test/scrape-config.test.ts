@@ -130,6 +130,7 @@ it.each([
   [fileWith("scrape_interval: 5s, scrape_timeout: 6s"), /scrape_timeout: it must not be greater/],
   [fileWith("sample_limit: -1"), /sample_limit: expected a non-negative integer/],
   [fileWith("params: { a: b }"), /params\.a: expected a list, got a single value$/],
+  [fileWith("basic_auth: username:\u00a0a"), /basic_auth: expected a mapping.*no-break space/],
   [fileWith("basic_auth: hunter2"), /basic_auth: expected a mapping, got a single value$/],
   [fileWith("basic_auth: {}, authorization: {}"), /authorization: it cannot be combined with basic_auth/],
   [fileWith("relabel_configs: [{ action: replace }]"), /\[0\]\.target_label: the action replace needs/],
