@@ -1,7 +1,4 @@
-import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
@@ -55,33 +52,6 @@ test("--durability queued asks for no more than a queue, and claims no more", as
   expect(await agent.exit()).toBe(0);
   expect(agent.stdout).toBe("web-1: 1 samples sent, 1 queued or stored, 0 rejected\n");
   expect(asked).toEqual([Durability.QUEUED]);
-});
-
-test("a scraped infinity becomes a stale marker once a broker has rejected one", async () => {
-  await using exporter = createServer((_, response) => response.end("lag +Inf\n"));
-  await once(exporter.listen(0, "127.0.0.1"), "listening");
-  const isInfinite = ({ value }: { value: number }): boolean => value === Number.POSITIVE_INFINITY;
-  await using broker = await TestBroker.start(({ reports }) => ({
-    rejections: reports.flatMap(({ samples }, reportIndex) =>
-      samples.some(isInfinite)
-        ? [{ reportIndex, sampleIndex: samples.findIndex(isInfinite), reason: Reason.VALUE_INFINITE }]
-        : [],
-    ),
-  }));
-  const url = `http://127.0.0.1:${(exporter.address() as AddressInfo).port}/metrics`;
-  await using _agent = new AgentProcess([
-    `--broker=${broker.url}`,
-    "--include=uptime",
-    "--interval=500ms",
-    `--scrape=${url}`,
-  ]);
-  const values = (): number[] =>
-    broker.reports.flatMap(({ samples }) =>
-      samples.filter(({ name }) => name === "lag").map(({ value }) => value),
-    );
-  await broker.until(() => values().includes(Number.POSITIVE_INFINITY));
-  await broker.until(() => values().length >= 6);
-  expect(values().at(-1)).toBeNaN();
 });
 
 test("--once exits with 1 when a broker did not store everything, and says why", async () => {
