@@ -26,7 +26,10 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
     about: "dashboards that refresh on a shared Redis, with and without the cache",
   },
   scale: { script: "./scale/main.ts", about: "what the same work costs 1, 3, 5 and 7 brokers" },
-  scrape: { script: "./scrape/main.ts", about: "the same targets scraped by mon-agent and by vmagent" },
+  scrape: {
+    script: "./scrape/main.ts",
+    about: "the same targets scraped by one agent and by a group of three",
+  },
   soak: { script: "./soak/main.ts", about: "a broker's memory while hosts come and go" },
   writes: {
     script: "./writes/main.ts",

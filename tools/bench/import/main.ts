@@ -78,7 +78,7 @@ async function run(): Promise<void> {
   const [median, high, longest] = [0.5, 0.99, 1].map((share) => digits(percentile(liveMs, share)));
   const page = `${machineLine(machine).slice(0, -1)}, ${peer}.${doubts.join("")}
 
-${hosts} hosts have the ${seriesPerHost} series of a node_exporter, scraped every 60 s for ${hours} h, as in the [fleet](fleet.md): ${digits(samples)} samples.
+${hosts} hosts have the ${seriesPerHost} series of a node_exporter, scraped every 60 s for ${hours} h, as in the [fleet](fleet-prometheus.md): ${digits(samples)} samples.
 They are ${digits(fs.statSync(file).size / 2 ** 20)} MiB of JSON lines, a line for each series, sorted by ${order}. One uncompressed request sends them to an empty server.
 The figures are taken at its response. mon has then written every sample to disk, and VictoriaMetrics has not. Both merge later.
 

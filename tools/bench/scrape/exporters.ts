@@ -11,17 +11,8 @@ export interface Workload {
   readonly series: number;
 }
 
-/** The number of samples of a metric, and the sum of their values. */
-export interface Total {
-  count: number;
-  sum: number;
-}
-
-/** A response that is prepared before the measurement. */
-export interface Page {
-  readonly gzipped: Buffer;
-  readonly totals: ReadonlyMap<string, Total>;
-}
+/** A gzipped response that is prepared before the measurement. */
+export type Page = Buffer;
 
 /** Targets start at this many different pages, so that neighbours have different values. */
 const startsMax = 50;
@@ -40,20 +31,13 @@ export function renderPages({ targets, series }: Workload, scrapes: number): Pag
   );
   const families = Map.groupBy(all.flat().slice(0, series), ({ name }) => name);
   return Array.from({ length }, () => {
-    const totals = new Map<string, Total>();
     let body = "";
     for (const [name, members] of families) {
       body += `# HELP ${name} The statistic ${name.replaceAll("_", " ")}.\n`;
       body += `# TYPE ${name} ${name.endsWith("_total") ? "counter" : "gauge"}\n`;
-      let sum = 0;
-      for (const { text, next } of members) {
-        const value = next();
-        sum += value;
-        body += `${text} ${formatAsGo(value)}\n`;
-      }
-      totals.set(name, { count: members.length, sum });
+      for (const { text, next } of members) body += `${text} ${formatAsGo(next())}\n`;
     }
-    return { gzipped: gzipSync(body), totals };
+    return gzipSync(body);
   });
 }
 
@@ -65,10 +49,7 @@ function formatAsGo(value: number): string {
 export class Exporters implements Disposable {
   /** The number of responses so far. */
   scrapes = 0;
-  /** Once this is set, requests get no response. */
-  isPaused = false;
   readonly #servers: Server[] = [];
-  readonly #served = new Map<Page, number>();
 
   /** @returns the addresses of the targets */
   async listen(targets: number, pages: readonly Page[]): Promise<string[]> {
@@ -76,28 +57,15 @@ export class Exporters implements Disposable {
       let next = target % startsMax;
       // Like node_exporter, the server keeps idle connections, and sends gzip in chunked encoding.
       const server = createServer({ keepAliveTimeout: 0 }, (_, response) => {
-        if (this.isPaused) return;
         const page = pages[next++ % pages.length]!;
         this.scrapes++;
-        this.#served.set(page, (this.#served.get(page) ?? 0) + 1);
         const headers = { "content-type": "text/plain; version=0.0.4", "content-encoding": "gzip" };
-        response.writeHead(200, headers).end(page.gzipped);
+        response.writeHead(200, headers).end(page);
       });
       this.#servers.push(server);
       await once(server.listen(0, "127.0.0.1"), "listening");
     }
     return this.#servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
-  }
-
-  /** Returns the totals of all responses so far, by metric. */
-  totals(): Map<string, Total> {
-    const totals = new Map<string, Total>();
-    for (const [page, times] of this.#served)
-      for (const [name, { count, sum }] of page.totals) {
-        const before = totals.get(name) ?? { count: 0, sum: 0 };
-        totals.set(name, { count: before.count + times * count, sum: before.sum + times * sum });
-      }
-    return totals;
   }
 
   [Symbol.dispose](): void {

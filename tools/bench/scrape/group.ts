@@ -7,7 +7,14 @@ import { TempDirectory } from "../../harness/temp-directory.ts";
 import { cpuSeconds, memoryBytes } from "../cpu-time.ts";
 import { startMon } from "../queries/servers.ts";
 import { Exporters, type Page, renderPages, type Workload } from "./exporters.ts";
-import { deliveryMs, evaluate, type Schedule } from "./measure.ts";
+
+/** The timing of a measurement. */
+interface Schedule {
+  readonly intervalSeconds: number;
+  /** The number of intervals before the measurement, and in it. */
+  readonly warmUp: number;
+  readonly scrapes: number;
+}
 
 /** What one agent used during the measurement. */
 export interface AgentCost {
@@ -17,6 +24,8 @@ export interface AgentCost {
 
 /** The share by which the number of scrapes may differ from the schedule. */
 const tolerance = 0.1;
+/** The time for the last samples to arrive. */
+const deliveryMs = 3_000;
 
 /**
  * Runs one agent without a group and a group of three at the same time, each side with its own targets and broker.
@@ -91,4 +100,13 @@ async function busiestOf(
       `expected ${expected} scrapes by ${size} agents, but ${made} were made and ${stored} stored`,
     );
   return costs.reduce((a, b) => (b.cpuSeconds > a.cpuSeconds ? b : a));
+}
+
+/** Returns the value of an instant query, or NaN if it has none. */
+async function evaluate(port: number, query: string, timeMs: number): Promise<number> {
+  const search = new URLSearchParams({ query, time: String(timeMs / 1_000) });
+  const response = await fetch(`http://127.0.0.1:${port}/api/v1/query?${search}`);
+  const body = await response.text();
+  if (!response.ok) throw new Error(`${query} failed: ${body}`);
+  return Number(JSON.parse(body).data.result[0]?.value[1]);
 }

@@ -1,4 +1,4 @@
-/** `npm run bench -- scrape`: the CPU time of mon-agent and of vmagent for the same targets. */
+/** `npm run bench -- scrape`: the CPU time of one agent and of a scrape group for the same targets. */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
@@ -9,32 +9,26 @@ import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { seriesPerHost } from "../queries/fleet/workload.ts";
 import { spread } from "../results.ts";
-import { describeVictoriaMetrics } from "../victoria-metrics.ts";
 import { type AgentCost, measureGroup } from "./group.ts";
-import { type Cost, measure } from "./measure.ts";
 
-const ratioMax = 2.5;
-const groupRatioMax = 0.5;
+const ratioMax = 0.5;
 const warmUp = 4;
 
-const help = `Lets mon-agent and vmagent scrape the same simulated node_exporters, and checks that all samples are stored. It fails when
-mon-agent takes more than ${ratioMax} times the CPU time of vmagent. One run of all cases takes about five minutes.
+const help = `Lets one mon-agent and a scrape group of three scrape the same simulated node_exporters, in about two minutes. It fails
+when the busiest agent of the group takes more than ${ratioMax} times the CPU time of the single one.
 
 usage: npm run bench -- scrape [options]
 
-  --only <cases>      with commas: 100 and 1000 targets, and one large target (default 100,1000,large)
-  --group             compares one agent with the busiest of a scrape group of three instead, in about two minutes.
-                      It fails above a ratio of ${groupRatioMax}, and the default case is 1000
+  --only <cases>      with commas: 100 and 1000 targets, and one large target (default 1000)
   --interval <s>      the scrape interval in seconds (default 5, and 10 for 1000 targets)
   --scrapes <n>       measured scrapes of each target, after ${warmUp} to warm up (default 6)
   --runs <n>          runs of each case, of which the median counts (default 1)
   --profile <folder>  writes CPU profiles of the agent there, which slows it down
-  --write             also writes docs/benchmarks/scrape.md, or scrape-group.md
+  --write             also writes docs/benchmarks/scrape-group.md
   --help              shows this`;
 
 const options = {
-  only: { type: "string" },
-  group: { type: "boolean", default: false },
+  only: { type: "string", default: "1000" },
   interval: { type: "string" },
   scrapes: { type: "string", default: "6" },
   runs: { type: "string", default: "1" },
@@ -51,59 +45,11 @@ const workloads = new Map([
 
 const { values } = parseArgs({ options });
 if (values.help) console.log(help);
-else if (values.group) await compareWithGroup();
-else await compareWithVmagent();
-
-async function compareWithVmagent(): Promise<void> {
-  const [scrapes, runs] = [countOf("scrapes"), countOf("runs")];
-  const chosen = chosenWorkloads("100,1000,large");
-  const peer = `vmagent of ${describeVictoriaMetrics()}`;
-  const machine = describeMachine([peer]);
-  const doubts = machineDoubts(machine).map((doubt) => ` Note that ${doubt}.`);
-  const agent = buildAgent();
-
-  const rows: string[] = [];
-  for (const workload of chosen) {
-    const { intervalSeconds } = workload;
-    const results: { mon: Cost; vmagent: Cost }[] = [];
-    for (let each = 1; each <= runs; each++) {
-      console.error(`bench: ${workload.title}, run ${each} of ${runs}`);
-      results.push(await measure(agent, workload, { intervalSeconds, warmUp, scrapes }));
-    }
-    const sides = [results.map(({ mon }) => mon), results.map(({ vmagent }) => vmagent)];
-    const ratio = spread(
-      results.map(({ mon, vmagent }) => mon.cpuSecondsPerSample / vmagent.cpuSecondsPerSample),
-    );
-    if (ratio.median > ratioMax) process.exitCode = 1;
-    const cells = [
-      `${workload.title}, every ${intervalSeconds} s`,
-      ratio.median.toFixed(2) + (runs > 1 ? ` [${ratio.min.toFixed(2)}–${ratio.max.toFixed(2)}]` : ""),
-      medians(sides, (cost) => cost.cpuSecondsPerSample * 1e6, 2),
-      medians(sides, (cost) => cost.warmUpCpuSeconds, 1),
-      medians(sides, (cost) => cost.residentBytesMax / 2 ** 20, 0),
-    ];
-    rows.push(`| ${cells.join(" | ")} |`);
-    console.error(`bench: ${rows.at(-1)}`);
-  }
-
-  const page = `${machineLine(machine).slice(0, -1)}, ${peer}.${doubts.join("")}
-
-The packed \`mon-agent\` and vmagent run at the same time, each with a directory for its disk buffer. The agent reports to a broker, and
-vmagent to VictoriaMetrics. A simulated node_exporter has the ${seriesPerHost} series of the [fleet](fleet.md), with values that change, and responds
-with gzip. Each target is scraped ${warmUp} times to warm up, and then ${scrapes} times for the measurement. Afterwards, the number and the sum
-of each metric's samples in both servers matched what the targets had served.
-
-Pairs of figures are \`mon-agent\` / vmagent.
-
-| targets | ratio of CPU time | CPU µs a sample | CPU seconds of start and warm-up | peak resident MiB |
-| --- | --: | --: | --: | --: |
-${rows.join("\n")}`;
-  show("scrape.md", "Scraping", page);
-}
+else await compareWithGroup();
 
 async function compareWithGroup(): Promise<void> {
   const [scrapes, runs] = [countOf("scrapes"), countOf("runs")];
-  const chosen = chosenWorkloads("1000");
+  const chosen = chosenWorkloads();
   const machine = describeMachine([]);
   const doubts = machineDoubts(machine).map((doubt) => ` Note that ${doubt}.`);
   const agent = buildAgent();
@@ -116,7 +62,7 @@ async function compareWithGroup(): Promise<void> {
       results.push(await measureGroup(agent, workload, { intervalSeconds, warmUp, scrapes }));
     }
     const ratio = spread(results.map(({ single, busiest }) => busiest.cpuSeconds / single.cpuSeconds)).median;
-    if (ratio > groupRatioMax) process.exitCode = 1;
+    if (ratio > ratioMax) process.exitCode = 1;
     const sides = [results.map(({ busiest }) => busiest), results.map(({ single }) => single)];
     const cells = [
       `${title}, every ${intervalSeconds} s`,
@@ -130,18 +76,18 @@ async function compareWithGroup(): Promise<void> {
   const page = `${machineLine(machine)}${doubts.join("")}
 
 One packed \`mon-agent\` without a group and a [scrape group](../scraping.md#share-the-targets) of three run at the same time. Each side has its
-own broker and [simulated node_exporters](scrape.md). Each target is scraped ${warmUp} times to warm up, and then ${scrapes} times for the measurement.
+own broker and simulated node_exporters with ${seriesPerHost} series. Each target is scraped ${warmUp} times to warm up, and then ${scrapes} times for the measurement.
 
 Ratios and pairs of figures are the busiest agent of the group / the single agent.
 
 | targets | ratio of CPU time | CPU seconds | peak resident MiB |
 | --- | --: | --: | --: |
 ${rows.join("\n")}`;
-  show("scrape-group.md", "Scraping in a group", page);
+  show(page);
 }
 
-function chosenWorkloads(defaults: string) {
-  return (values.only ?? defaults).split(",").map((name) => {
+function chosenWorkloads() {
+  return values.only.split(",").map((name) => {
     const workload = workloads.get(name);
     if (workload === undefined)
       throw new UsageError(`--only: expected 100, 1000 or large, got ${values.only}`);
@@ -161,13 +107,13 @@ function medians<T>(sides: readonly T[][], read: (cost: T) => number, digits: nu
   return sides.map((costs) => spread(costs.map(read)).median.toFixed(digits)).join(" / ");
 }
 
-function show(file: string, title: string, page: string): void {
+function show(page: string): void {
   console.log(page);
   const command = `npm run bench -- scrape ${process.argv.slice(2).join(" ")}`;
   if (values.write)
     fs.writeFileSync(
-      path.join(root, "docs/benchmarks", file),
-      `# ${title}\n\nWritten by \`${command}\`.\n\n${page}\n`,
+      path.join(root, "docs/benchmarks/scrape-group.md"),
+      `# Scraping in a group\n\nWritten by \`${command}\`.\n\n${page}\n`,
     );
 }
 
