@@ -6,7 +6,7 @@ import { sparkline } from "./sparkline.ts";
 import { type Column, formatTable } from "./table.ts";
 import { printable } from "./text.ts";
 import { formatDuration, formatInstant } from "./time.ts";
-import { formatValue, unitFromName } from "./units.ts";
+import { counted, formatValue, unitFromName } from "./units.ts";
 import type { View } from "./view.ts";
 
 /** The values of `changes --by`. */
@@ -108,7 +108,7 @@ function summaryText(response: FindChangesResponse): string {
   const found =
     seriesChanged === 0
       ? `None of ${seriesExamined} series changed`
-      : `${seriesChanged} of ${seriesExamined} series on ${hostsChanged} ${hostsChanged === 1 ? "host" : "hosts"} changed`;
+      : `${seriesChanged} of ${seriesExamined} series on ${counted(hostsChanged, "host")} changed`;
   const baseline = formatDuration(startMs - Number(response.baselineStartMs));
   return `${found} from ${formatInstant(startMs)} to ${formatInstant(endMs)}, compared with the ${baseline} before.\n`;
 }

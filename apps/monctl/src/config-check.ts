@@ -21,6 +21,7 @@ import {
   type Server,
 } from "./replaced-servers.ts";
 import { problemLines } from "./rule-files.ts";
+import { counted } from "./units.ts";
 
 /** The result of checking one file. */
 export interface CheckedFile {
@@ -185,7 +186,7 @@ function checkRules(files: readonly string[], field: string, replaced: ReplacedS
       .flatMap((rule) => warningsByRule.get(rule) ?? [])
       .map((text) => `${file}: ${text}`);
     const count = rules.length - warnings.length;
-    const message = `${count} ${count === 1 ? "rule" : "rules"} in ${file}`;
+    const message = `${counted(count, "rule")} in ${file}`;
     findings.push({ kind: "works", field, message }, ...warningsAt(field, warnings));
   }
   return { errors, findings, watchesReplacedServers: warningsByRule.size > 0 };

@@ -8,6 +8,7 @@ import { formatSeries } from "./selector.ts";
 import { formatTable } from "./table.ts";
 import { printable } from "./text.ts";
 import { formatInstant } from "./time.ts";
+import { counted } from "./units.ts";
 import type { View } from "./view.ts";
 
 /** The options of every command that deletes samples. */
@@ -163,5 +164,5 @@ function seriesText({ __name__: name = "", ...labels }: Readonly<Record<string, 
 }
 
 function countsText({ series, samples }: DeletePreview): string {
-  return `${samples} ${samples === 1n ? "sample" : "samples"} of ${series} series`;
+  return `${counted(samples, "sample")} of ${series} series`;
 }

@@ -3,6 +3,7 @@ import { enumWord } from "./json.ts";
 import type { Style } from "./output.ts";
 import { formatTable } from "./table.ts";
 import { printable } from "./text.ts";
+import { counted } from "./units.ts";
 import type { View } from "./view.ts";
 
 /** A sample or report that was rejected permanently, with its position in the input. */
@@ -97,10 +98,10 @@ export class PushLedger {
 
   #sentence(): string {
     if (this.#durability === undefined) return "stored nothing\n";
-    const stored = `${this.taken} ${plural(this.#samplesStored, "sample")} of ${plural(this.#reportsStored, "report")}`;
+    const stored = `${this.taken} ${counted(this.#samplesStored, "sample")} of ${counted(this.#reportsStored, "report")}`;
     // Omit the number of copies, because it counts the copies of the queue and not those of the stored reports.
     if (this.taken === "queued") return `${stored}: on their way to the store\n`;
-    return `${stored}: ${enumWord(Durability, this.#durability)}, ${plural(this.#copies!, "copy", "copies")}\n`;
+    return `${stored}: ${enumWord(Durability, this.#durability)}, ${counted(this.#copies!, "copy", "copies")}\n`;
   }
 
   #rejectionTable(headers: boolean, style: Style): string {
@@ -124,12 +125,10 @@ export class PushLedger {
     const notes: string[] = [];
     if (this.#rejected > 0) notes.push(`${this.#rejected} rejected`);
     if (this.#refused > 0) {
-      notes.push(`${plural(this.#refused, "report")} refused for now; send again in ${this.#retryDelayMs}ms`);
+      notes.push(
+        `${counted(this.#refused, "report")} refused for now; send again in ${this.#retryDelayMs}ms`,
+      );
     }
     return notes;
   }
-}
-
-function plural(count: number, one: string, many: string = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
 }

@@ -1,5 +1,6 @@
 import type { JsonValue } from "@bufbuild/protobuf";
 import { EncodingError, textOf } from "@mon/config-file/text";
+import { LineSplitter, MalformedInput } from "@mon/prometheus/formats";
 import { MonctlError } from "./errors.ts";
 import { type ReadReport, reportFromJson } from "./json-report.ts";
 
@@ -78,21 +79,13 @@ function parseJson(text: string): JsonValue | undefined {
 
 /** Splits bytes into lines. That is safe before decoding, because no multi-byte UTF-8 character contains the byte of LF. */
 async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let begun: Uint8Array[] = [];
-  let size = 0;
-  for await (const chunk of input) {
-    let start = 0;
-    for (let end = chunk.indexOf(lineEnd); end >= 0; end = chunk.indexOf(lineEnd, start)) {
-      yield Buffer.concat([...begun, chunk.subarray(start, end)]);
-      begun = [];
-      size = 0;
-      start = end + 1;
-    }
-    begun.push(chunk.subarray(start));
-    size += chunk.length - start;
-    assertSize(size);
+  const splitter = new LineSplitter(documentBytesMax);
+  try {
+    for await (const chunk of input) yield* splitter.push(Buffer.from(chunk));
+  } catch (error) {
+    throw error instanceof MalformedInput ? tooLarge() : error;
   }
-  if (size > 0) yield Buffer.concat(begun);
+  yield* splitter.end();
 }
 
 /** Joins the first line and all remaining lines into one string. */
@@ -101,7 +94,7 @@ async function restOf(first: Uint8Array, lines: AsyncGenerator<Uint8Array>): Pro
   let size = first.length;
   for await (const line of lines) {
     size += line.length + 1;
-    assertSize(size);
+    if (size > documentBytesMax) throw tooLarge();
     parts.push(Uint8Array.of(lineEnd), line);
   }
   try {
@@ -111,9 +104,8 @@ async function restOf(first: Uint8Array, lines: AsyncGenerator<Uint8Array>): Pro
   }
 }
 
-function assertSize(bytes: number): void {
-  if (bytes <= documentBytesMax) return;
-  throw new MonctlError("MONCTL_FAILURE", `the document has more than ${documentBytesMax} bytes`, {
+function tooLarge(): MonctlError {
+  return new MonctlError("MONCTL_FAILURE", `the document has more than ${documentBytesMax} bytes`, {
     hint: "write NDJSON, one report a line",
   });
 }

@@ -115,3 +115,8 @@ function significant(value: number): string {
   while (digits < 12 && value < rounded(digits) && [1, 100].includes(rounded(digits))) digits++;
   return String(rounded(digits));
 }
+
+/** Writes a count with its noun: `1 host`, `2 hosts`. */
+export function counted(count: number | bigint, one: string, many: string = `${one}s`): string {
+  return `${count} ${Number(count) === 1 ? one : many}`;
+}

@@ -6,7 +6,10 @@ import { runToEnd } from "./support/run.ts";
 
 let broker: TestBroker;
 beforeAll(async () => {
-  broker = await startBroker();
+  const evaluate = (): never => {
+    throw new ConnectError("too many queries", Code.ResourceExhausted);
+  };
+  broker = await startBroker({ promql: { evaluate } });
 });
 afterAll(async () => {
   await broker[Symbol.asyncDispose]();

@@ -11,7 +11,7 @@ import { examples, instantHelp } from "../help.ts";
 import { metricSuggestions, selectedMetrics } from "../metric-suggestions.ts";
 import { resolveBounds } from "../range.ts";
 import { printable } from "../text.ts";
-import { formatBytes } from "../units.ts";
+import { counted, formatBytes } from "../units.ts";
 import type { View } from "../view.ts";
 
 const formats = {
@@ -175,7 +175,7 @@ async function* fetchChunks(
 }
 
 function totalsText({ samples, bytes }: Totals): string {
-  return `${samples} ${samples === 1 ? "sample" : "samples"}, ${formatBytes(bytes)}`;
+  return `${counted(samples, "sample")}, ${formatBytes(bytes)}`;
 }
 
 function exportView(file: string, format: FormatName, totals: Totals): View {

@@ -18,7 +18,7 @@ import type { Style } from "../output.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import { formatDuration, formatInstant } from "../time.ts";
-import { formatBytes, formatNumber } from "../units.ts";
+import { counted, formatBytes, formatNumber } from "../units.ts";
 import type { View } from "../view.ts";
 
 /** Adds `status`: the health of a broker. It exits with 0 even for a degraded broker, unless `--check` is given. */
@@ -92,8 +92,8 @@ function healthSentence(status: StatusResponse): string {
   if (findings.length > 0) return `${doing}: ${summaryOf(findings)}.`;
   if (intake === undefined || store === undefined) return `${doing}.`;
   const work = [
-    count(store.hosts, "host"),
-    count(store.series, "series", "series"),
+    counted(store.hosts, "host"),
+    counted(store.series, "series", "series"),
     `${formatNumber(intake.reportsPerSecond)} reports/s`,
     `${formatNumber(intake.samplesPerSecond)} samples/s`,
   ];
@@ -217,7 +217,7 @@ function serverRows(server: StoreServer): string[][] {
     `fragmentation ${fragmentation.toFixed(2)}`,
     `keeps ${printable(persistence) || "unknown"}`,
     `eviction ${printable(server.evictionPolicy) || "unknown"}`,
-    count(BigInt(replicas), "replica"),
+    counted(BigInt(replicas), "replica"),
     `${connections} of ${connectionsMax} connections`,
     ...(breaker === "closed" ? [] : [`breaker ${printable(breaker)}`]),
   ];
@@ -309,8 +309,4 @@ function statusDocument(status: Status): Record<string, unknown> {
 
 function bytes(size: bigint): string {
   return formatBytes(Number(size));
-}
-
-function count(amount: bigint, one: string, many: string = `${one}s`): string {
-  return `${amount} ${amount === 1n ? one : many}`;
 }

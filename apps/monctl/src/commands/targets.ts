@@ -6,6 +6,7 @@ import { enumWord } from "../json.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import { formatInstant } from "../time.ts";
+import { counted } from "../units.ts";
 import type { View } from "../view.ts";
 
 const columns = ["JOB", "INSTANCE", "STATE", "AGENT", "LAST SCRAPE", "ERROR"].map((title) => ({ title }));
@@ -41,7 +42,7 @@ export function addTargets(program: Command, choose: Choose): void {
           const broker = await context.broker();
           const { targets: forgotten } = await broker.scrapeGroups.forgetTargets({ group }, broker.call);
           const document = { group, forgotten };
-          const text = `forgot ${forgotten} ${forgotten === 1 ? "target" : "targets"} of scrape group ${group}\n`;
+          const text = `forgot ${counted(forgotten, "target")} of scrape group ${group}\n`;
           return { document, rows: [document], ids: [group], notes: [], table: () => text };
         }),
       ),

@@ -10,7 +10,7 @@ import { forecastDocument, forecastText } from "../retention-view.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import { formatInstant } from "../time.ts";
-import { formatBytes, formatNumber } from "../units.ts";
+import { counted, formatBytes, formatNumber } from "../units.ts";
 import type { View } from "../view.ts";
 
 const orders = { series: UsageOrder.SERIES, rate: UsageOrder.RATE, bytes: UsageOrder.BYTES } as const;
@@ -175,10 +175,8 @@ function growthOf(count: UsageCount | undefined): number {
 }
 
 function summaryText({ total, metrics, hosts }: GetUsageResponse): string {
-  const counted = (count: number | undefined, noun: string): string =>
-    `${count} ${noun}${count === 1 ? "" : "s"}`;
   return (
-    `${total?.series?.stored} series of ${counted(metrics?.count, "metric")} on ${counted(hosts?.count, "host")}: ` +
+    `${total?.series?.stored} series of ${counted(metrics?.count ?? 0, "metric")} on ${counted(hosts?.count ?? 0, "host")}: ` +
     `${formatNumber(total?.samplesPerSecond ?? 0)} samples/s, about ${formatBytes(total?.bytes ?? 0)}. Sizes are estimates for one copy.\n`
   );
 }
