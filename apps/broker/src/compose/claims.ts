@@ -26,7 +26,7 @@ export function composeClaims({ cluster, log, inForce }: Context, deps: ClaimsDe
       const configured = externalLabelsOf(inForce.config.alerts);
       return [fileLabels(), configured, [...fileLabels(), ...configured]];
     },
-    isReplicaLabel: (name) => isSendersOwn(name) || name === inForce.config.ha?.replicaLabel,
+    isReplicaLabel: (name) => isSendersOwn(name) || name === inForce.config.ha.replicaLabel,
   });
   return new ClaimNode({
     cluster: cluster?.peers,

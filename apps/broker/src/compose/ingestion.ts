@@ -122,6 +122,6 @@ export function composeIngestion(
       logger,
     }),
     samplesMax: () => inForce.config.limits.samplesPerMessageMax,
-    keepsNames: () => inForce.config.intake.keepNames === true,
+    keepsNames: () => inForce.config.intake.keepNames,
   };
 }

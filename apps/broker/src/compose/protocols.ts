@@ -55,7 +55,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
   const otlp = new MetricsExport({
     ...otlpWrites,
     clusterWriters: otlpPeers?.writers,
-    settings: () => context.inForce.config.otlp ?? {},
+    settings: () => context.inForce.config.otlp,
     labelChange: () => ingestion.labelChange.settled(),
     collided: (collision) => health.collisions.add(collision),
     sawInstance: (hostId) => hosts.node.watch.sawInstance(hostId),

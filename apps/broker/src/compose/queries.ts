@@ -88,7 +88,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     longestRetentionMs: () => storage.storeNode.retention.longestMs,
     descriptions,
     replicaLagMsMax: () =>
-      storage.storeNode.redis === undefined ? 0 : (context.inForce.config.store.redis.replicaLagMs ?? 0),
+      storage.storeNode.redis === undefined ? 0 : context.inForce.config.store.redis.replicaLagMs,
     samplesMax: unmeteredSamplesMax(config.query),
     timeoutMs: config.query.timeoutMs,
   };

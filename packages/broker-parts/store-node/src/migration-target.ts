@@ -49,12 +49,8 @@ function redisSettingsOf(spec: string): {
 }
 
 function withRedis(config: BrokerConfig, spec: string): BrokerConfig {
-  const {
-    url,
-    layout: name = config.store.redis.layout ?? "packed",
-    hashTags: given,
-  } = redisSettingsOf(spec);
-  const hasHashTags = given ?? (name !== "plain" || (config.store.redis.hashTags ?? true));
+  const { url, layout: name = config.store.redis.layout, hashTags: given } = redisSettingsOf(spec);
+  const hasHashTags = given ?? (name !== "plain" || config.store.redis.hashTags);
   // Loading these values validates the address, and the layout together with the retention rules.
   const set = [
     "store.kind=redis",
@@ -63,7 +59,7 @@ function withRedis(config: BrokerConfig, spec: string): BrokerConfig {
     `store.redis.hashTags=${hasHashTags}`,
     `store.retentionRules=${JSON.stringify(config.store.retentionRules ?? [])}`,
   ];
-  const { layout = "packed", hashTags = true } = loaded(config, { set }).config.store.redis;
+  const { layout, hashTags } = loaded(config, { set }).config.store.redis;
   const redis = {
     ...config.store.redis,
     url,

@@ -106,18 +106,17 @@ export interface BrokerConfig {
     readonly retentionMs: number | undefined;
     /** The first rule that matches a series applies, and `retentionMs` applies to all others. */
     readonly retentionRules: readonly RetentionRule[] | undefined;
-    /** How long the previous retention stays in force after it was shortened; 0 for no grace period. The schema always sets it. */
-    readonly retentionGraceMs?: number;
+    /** How long the previous retention stays in force after it was shortened; 0 for no grace period. */
+    readonly retentionGraceMs: number;
     readonly backup: {
       /** 0 disables scheduled backups. */
       readonly everyMs: number;
       readonly keep: number;
-      /** The schema always sets it. */
-      readonly incremental?: boolean;
+      readonly incremental: boolean;
       /** A path or `s3://bucket/prefix`. Undefined: `backups` in `dataDir`. */
       readonly directory: string | undefined;
-      /** How to reach the bucket of `directory`. The schema always sets it. */
-      readonly s3?: {
+      /** How to reach the bucket of `directory`. */
+      readonly s3: {
         readonly endpoint: string | undefined;
         readonly region: string;
         readonly accessKeyId: string | undefined;
@@ -154,18 +153,15 @@ export interface BrokerConfig {
         readonly servername: string | undefined;
       };
       readonly prefix: string;
-      /** The schema always sets it; absent means `packed`. */
-      readonly layout?: "packed" | "plain";
-      /** The schema always sets it; absent means true. */
-      readonly hashTags?: boolean;
+      readonly layout: "packed" | "plain";
+      readonly hashTags: boolean;
       /** Divides an hour. */
       readonly bucketMs: number;
       readonly connectionsPerNode: number;
       readonly commandTimeoutMs: number;
       readonly copies: number | undefined;
       readonly acceptsLoss: boolean;
-      /** The schema always sets it; absent means 0. */
-      readonly replicaLagMs?: number;
+      readonly replicaLagMs: number;
       readonly hostRetentionMs: number | undefined;
       readonly queueRetentionMs: number;
       readonly cleanIntervalMs: number;
@@ -182,24 +178,24 @@ export interface BrokerConfig {
     readonly aheadMs: number;
     readonly names: "translate" | "reject";
     /** Takes precedence over `names`. */
-    readonly keepNames?: boolean;
+    readonly keepNames: boolean;
     readonly units: readonly UnitRule[];
     readonly nan: "reject" | "keep";
     readonly infinite: "reject" | "keep";
     readonly dedupBytesMax: number;
     readonly ranges: readonly RangeRule[];
   };
-  readonly ha?: {
+  readonly ha: {
     /** Undefined stores the samples of all replicas. */
     readonly replicaLabel: string | undefined;
     readonly groupLabels: readonly string[];
     readonly failoverTimeoutMs: number;
   };
-  readonly otlp?: {
+  readonly otlp: {
     readonly promoteResourceAttributes: readonly string[];
     readonly histogramRanges: readonly HistogramRangeRule[];
     readonly nativeHistograms?: boolean | undefined;
-    readonly nativeDeltas?: boolean;
+    readonly nativeDeltas: boolean;
     readonly streamLabels?: readonly ("scope" | "unit" | "type" | "start_time")[] | undefined;
   };
   readonly limits: {
@@ -210,12 +206,11 @@ export interface BrokerConfig {
     readonly labelsMax: number;
     readonly nameBytesMax: number;
     readonly labelValueBytesMax: number;
-    readonly histogramBucketsMax?: number;
+    readonly histogramBucketsMax: number;
     readonly streamsPerConnectionMax: number;
     readonly connectionsPerAddressMax: number;
     readonly connectionsMax: number;
-    /** The schema always sets it. */
-    readonly httpIdleTimeoutMs?: number;
+    readonly httpIdleTimeoutMs: number;
     readonly connectionBytesInFlightMax: number;
     readonly httpBodyBytesMax: number;
   };
@@ -244,7 +239,7 @@ export interface BrokerConfig {
     /** Absolute paths; empty: no scripts are run. */
     readonly scriptFolders: readonly string[];
     readonly shortLivedMs: number;
-    readonly doubtTimeoutMs?: number;
+    readonly doubtTimeoutMs: number;
     readonly scan: {
       /** The ranges that are scanned periodically. Empty disables periodic scans. */
       readonly ranges: readonly string[];

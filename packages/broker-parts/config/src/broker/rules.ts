@@ -49,7 +49,7 @@ export const rules: readonly Rule<BrokerConfig>[] = [
     paths: ["ha.replicaLabel", "ha.groupLabels"],
     isMessage: true,
     check({ ha }) {
-      if (ha?.replicaLabel === undefined || !ha.groupLabels.includes(ha.replicaLabel)) return undefined;
+      if (ha.replicaLabel === undefined || !ha.groupLabels.includes(ha.replicaLabel)) return undefined;
       return `each replica would form its own group: remove ${ha.replicaLabel} from ha.groupLabels`;
     },
   },
@@ -170,10 +170,10 @@ export const rules: readonly Rule<BrokerConfig>[] = [
     isMessage: true,
     check({ store: { backup } }) {
       if (!backup.directory?.startsWith("s3://")) {
-        if (backup.s3?.endpoint === undefined) return undefined;
+        if (backup.s3.endpoint === undefined) return undefined;
         return "an S3 endpoint is configured, and not used: set store.backup.directory to s3://<bucket>/<prefix>";
       }
-      const missing = requiredS3Keys.filter((name) => backup.s3?.[name] === undefined);
+      const missing = requiredS3Keys.filter((name) => backup.s3[name] === undefined);
       return missing.length === 0
         ? undefined
         : `needs ${missing.map((name) => `store.backup.s3.${name}`).join(", ")}`;
@@ -191,7 +191,7 @@ export const rules: readonly Rule<BrokerConfig>[] = [
     paths: ["store.redis.hashTags", "store.redis.layout"],
     isMessage: true,
     check({ store: { kind, redis } }) {
-      if (kind !== "redis" || redis.hashTags !== false || redis.layout === "plain") return undefined;
+      if (kind !== "redis" || redis.hashTags || redis.layout === "plain") return undefined;
       return "store.redis.hashTags false needs store.redis.layout plain: the packed layout keeps the keys of a host in one slot";
     },
   },
