@@ -12,6 +12,7 @@ import { freePorts } from "../../../tools/harness/free-port.ts";
 import { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { writeBody } from "../../../tools/harness/write-body.ts";
+import { version } from "../src/version.ts";
 import { monctl } from "./support/monctl.ts";
 import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
@@ -37,6 +38,8 @@ interface Contents {
   readonly redisLayouts: readonly ("packed" | "plain")[];
   /** Whether it has a standalone broker and a cluster of three. */
   readonly hasDeployments?: boolean;
+  /** The version that the members of that cluster ran. */
+  readonly storedVersion?: string;
   /** Whether that cluster keeps hosts with their owners. */
   readonly shardsByHost?: boolean;
 }
@@ -65,6 +68,7 @@ const contents: Readonly<Record<string, Contents>> = {
     hasChunks: false,
     redisLayouts: ["packed", "plain"],
     hasDeployments: true,
+    storedVersion: "0.3.0",
   },
   "1f27748": {
     tokenId: "d1d92039f010222d",
@@ -73,6 +77,7 @@ const contents: Readonly<Record<string, Contents>> = {
     hasChunks: false,
     redisLayouts: ["packed", "plain"],
     hasDeployments: true,
+    storedVersion: "0.4.0",
     shardsByHost: true,
   },
   a1fba15: {
@@ -82,6 +87,7 @@ const contents: Readonly<Record<string, Contents>> = {
     hasChunks: false,
     redisLayouts: ["packed", "plain"],
     hasDeployments: true,
+    storedVersion: "0.5.0",
     shardsByHost: true,
   },
 };
@@ -136,6 +142,40 @@ async function expectReplicatedParts(
   expect(await response.json()).toMatchObject({ data: { result: [{ metric: { alertstate: "firing" } }] } });
 }
 
+/** The versions of the members, in the order of their ids. */
+async function versionsOf({ admin }: BrokerProcess): Promise<string[]> {
+  const { members } = await admin.listMembers({});
+  return members
+    .map(({ facts }) => facts!)
+    .sort((a, b) => a.nodeId.localeCompare(b.nodeId))
+    .map((facts) => facts.version);
+}
+
+/** Writes a sample, and changes the shared state. */
+async function expectWritable(broker: BrokerProcess, headers: Record<string, string> = {}): Promise<void> {
+  const reports = [reportOf("later", Date.now(), [{ name: "up", value: 1 }])];
+  await expect
+    .poll(() => broker.monitor.push({ reports }, { headers }), waiting)
+    .toMatchObject({ outcome: { reportsStored: 1 } });
+  const board = { name: "new board", charts: [{ title: "up", query: "up" }] };
+  await vi.waitFor(
+    () => createClient(BoardService, broker.transport).createBoard(board, { headers }),
+    waiting,
+  );
+  await broker.hosts.registerHost({ hostId: "spare", labels: { rack: "7" } }, { headers });
+}
+
+/** Expects what {@link expectWritable} has changed. */
+async function expectChanges(broker: BrokerProcess, headers: Record<string, string> = {}): Promise<void> {
+  await vi.waitFor(async () => {
+    const boards = createClient(BoardService, broker.transport);
+    const { board } = await boards.getBoard({ name: "new board" }, { headers });
+    expect(board).toMatchObject({ charts: [{ query: "up" }] });
+    const { host } = await broker.hosts.getHost({ key: "spare" }, { headers });
+    expect(host).toMatchObject({ labels: { rack: "7" } });
+  }, waiting);
+}
+
 /** Every sample of a broker, one a line, sorted. */
 async function samplesOf(broker: BrokerProcess, headers: Record<string, string> = {}): Promise<string[]> {
   const lines: string[] = [];
@@ -188,6 +228,7 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     hasChunks,
     redisLayouts,
     hasDeployments,
+    storedVersion,
     shardsByHost = false,
   } = contents[commit]!;
   const fixture = (name: string): string => join(releases, commit, name);
@@ -305,6 +346,8 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     if (firingAtMs !== undefined) await expectReplicatedParts(broker, headers, firingAtMs);
     const saved = await createClient(BoardService, broker.transport).listBoards({}, { headers });
     expect(saved.boards.map(({ name }) => name)).toEqual(boards);
+    await expectWritable(broker, headers);
+    await expectChanges(broker, headers);
   });
 
   it.runIf(hasDeployments)(
@@ -360,38 +403,46 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     },
   );
 
+  /** Unpacks the cluster of three, and returns a function that starts one of its members. */
+  async function unpackCluster(running: AsyncDisposableStack) {
+    const directory = running.use(await TempDirectory.create());
+    await promisify(execFile)("tar", ["-xzf", fixture("cluster-of-three.tar.gz"), "-C", directory.path]);
+    // The members connect to the peer addresses that they have stored.
+    return async (n: number, { sources, port = 18640 + n }: { sources?: string; port?: number } = {}) => {
+      const args = [...keepsAll, "--node-id", `n${n}`, "--peer-port", `${port}`];
+      const dataDir = join(directory.path, `n${n}`);
+      return running.use(await BrokerProcess.start({ dataDir, args, sources }));
+    };
+  }
+
+  it.runIf(hasDeployments)(
+    "two members of a cluster of three work without the third, which returns later at another address",
+    { timeout: 240_000 },
+    async () => {
+      await using running = new AsyncDisposableStack();
+      const start = await unpackCluster(running);
+      const brokers = [await start(3), await start(2)];
+      await expectWritable(brokers[0]!);
+      await vi.waitFor(() => expectDeploymentState(brokers[1]!), waiting);
+      await expect.poll(() => versionsOf(brokers[0]!), waiting).toEqual([storedVersion, version, version]);
+
+      const late = await start(1, { port: 0 });
+      await expect.poll(() => versionsOf(late), waiting).toEqual([version, version, version]);
+      await expectAll(await vi.waitFor(() => samplesOf(late), waiting));
+      await expectChanges(late);
+    },
+  );
+
   it.runIf(hasDeployments)(
     "a cluster of three keeps its samples and its state, accepts writes, and switches its sharding",
-    async ({ skip }) => {
-      const laterReleases = Object.keys(contents).slice(Object.keys(contents).indexOf(commit) + 1);
-      skip(!laterReleases.every(hasCommit), "the clone lacks a release: run git fetch --unshallow");
-      await using directory = await TempDirectory.create();
-      await promisify(execFile)("tar", ["-xzf", fixture("cluster-of-three.tar.gz"), "-C", directory.path]);
+    { timeout: 240_000 },
+    async () => {
       await using running = new AsyncDisposableStack();
-      // The members connect to the peer addresses that they have stored.
-      const start = (sources?: string) =>
-        Promise.all(
-          [18641, 18642, 18643].map(async (port, i) => {
-            const nodeId = `n${i + 1}`;
-            const args = [...keepsAll, "--node-id", nodeId, "--peer-port", `${port}`];
-            const dataDir = join(directory.path, nodeId);
-            return running.use(await BrokerProcess.start({ dataDir, args, sources }));
-          }),
-        );
-      // A cluster is upgraded one minor version at a time.
-      for (const release of laterReleases) {
-        await using sources = await TempDirectory.create();
-        await extractRelease(release, sources.path);
-        const members = await start(sources.path);
-        const { version } = JSON.parse(
-          await readFile(join(sources.path, "apps/broker/package.json"), "utf8"),
-        );
-        const upgraded = members.map(() => ({ facts: { version } }));
-        for (const { admin } of members)
-          await expect.poll(() => admin.listMembers({}), waiting).toMatchObject({ members: upgraded });
-        await Promise.all(members.map((member) => member.stop()));
-      }
-      const brokers = await start();
+      const start = await unpackCluster(running);
+      const brokers = await Promise.all([1, 2, 3].map((n) => start(n)));
+      await expect.poll(() => versionsOf(brokers[0]!), waiting).toEqual([version, version, version]);
+      await expectWritable(brokers[1]!);
+      await expectChanges(brokers[2]!);
       const reports = [reportOf("later", Date.now(), [{ name: "up", value: 1 }])];
       for (const broker of brokers) {
         await expect.poll(() => broker.isReady(), waiting).toBe(true);
@@ -414,18 +465,11 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     "a cluster of three in which one member is not upgraded yet stores two copies of repeated scrapes",
     async ({ skip }) => {
       skip(!hasCommit(commit), "the clone lacks this commit: run git fetch --unshallow");
-      await using directory = await TempDirectory.create();
-      await promisify(execFile)("tar", ["-xzf", fixture("cluster-of-three.tar.gz"), "-C", directory.path]);
       await using old = await TempDirectory.create();
       await extractRelease(commit, old.path);
       await using running = new AsyncDisposableStack();
-      const brokers = await Promise.all(
-        [undefined, undefined, old.path].map(async (sources, i) => {
-          const args = [...keepsAll, "--node-id", `n${i + 1}`, "--peer-port", `${18641 + i}`];
-          const dataDir = join(directory.path, `n${i + 1}`);
-          return running.use(await BrokerProcess.start({ dataDir, args, sources }));
-        }),
-      );
+      const start = await unpackCluster(running);
+      const brokers = await Promise.all([start(1), start(2), start(3, { sources: old.path })]);
       for (const broker of brokers) await expect.poll(() => broker.isReady(), waiting).toBe(true);
       const startMs = Date.now() - 60_000;
       // Each broker gets enough scrapes to send the last ones as slots, where the receiver confirms them.

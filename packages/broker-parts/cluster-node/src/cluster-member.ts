@@ -206,7 +206,7 @@ export class ClusterMember {
       log: this.#log,
       clients: this.#clients,
       credentials: this.#credentials,
-      propose: (command, options) => this.consensus.propose(command, options),
+      consensus: this.#consensus,
       signal: this.#stopped.signal,
       afterBeat: () => void this.#endReplayIfCaughtUp(),
     });
@@ -259,6 +259,7 @@ export class ClusterMember {
       services: this.#services,
       identity: () => identity.identity,
       self: () => this.#participation?.search.self,
+      versions: () => this.#participation?.versions,
     });
   }
 

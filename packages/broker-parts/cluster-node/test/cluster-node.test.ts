@@ -208,8 +208,24 @@ describe.concurrent("a member that comes back", { timeout }, () => {
     await vi.waitFor(() => expect(cluster.failures).toHaveLength(1), waiting);
     expect(cluster.failures[0]).toMatchObject({
       fault: "configuration",
-      message: expect.stringContaining("one minor version at a time"),
+      message: expect.stringContaining("b runs 0.3.0, more than one minor version from 0.1.0 of a"),
     });
+  });
+
+  it("skips minor versions while the other members are stopped, and admits a newcomer", async () => {
+    await using cluster = await TestCluster.create("shared");
+    await cluster.start("a");
+    await (await cluster.start("b")).stop();
+    await cluster.nodes.get("a")!.stop();
+    cluster.nodes.clear();
+    const a = await cluster.start("a", { version: "0.9.0" });
+    const versions = () => [...a.state.members.values()].map(({ version }) => softwareVersion(version));
+    await vi.waitFor(() => expect(versions()).toEqual(["0.9.0", "0.1.0"]), waiting);
+    await cluster.start("c", { version: "0.9.0" });
+    await vi.waitFor(() => expect(versions()).toEqual(["0.9.0", "0.1.0", "0.9.0"]), waiting);
+    await cluster.start("b", { version: "0.8.0" });
+    await vi.waitFor(() => expect(versions()).toEqual(["0.9.0", "0.8.0", "0.9.0"]), waiting);
+    expect(cluster.failures).toEqual([]);
   });
 });
 

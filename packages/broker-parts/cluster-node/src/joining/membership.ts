@@ -24,6 +24,7 @@ import { type CallOptions, RaftError } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
 import { adoptOwnFiles, LocalLog } from "@mon/shared-state/internal";
 import type { AgreedLog } from "../agreement/agreed-log.ts";
+import { isRetryable, type VersionCheck } from "../members/version-check.ts";
 import { ClusterStartError, refusedStart } from "./cluster-start-error.ts";
 import type { IdentityFile } from "./identity-file.ts";
 import type { FoundPeers, PeerSearch } from "./peer-search.ts";
@@ -38,6 +39,7 @@ export interface MembershipDeps {
   /** What this broker reports of itself. */
   readonly facts: MemberFacts;
   readonly search: PeerSearch;
+  readonly versions: VersionCheck;
   readonly log: AgreedLog;
   readonly propose: (command: ClusterCommand, options?: CallOptions) => Promise<ClusterState>;
   /** Whether the other members refuse this broker's heartbeats. */
@@ -190,7 +192,8 @@ export class Membership {
         if (this.#isEvictable) await this.#enterAgain();
       } else if (log.isCaughtUp) {
         // Zone and weight are reported only at startup, because an operator may change them in the cluster.
-        await this.#report({ ...facts, zone: own.zone, weight: own.weight });
+        const isReported = own.version === facts.version;
+        await this.#report(isReported ? { ...facts, zone: own.zone, weight: own.weight } : facts);
       } else if (leaderless > quietAttempts && this.#isEvictable) {
         // No leader contacts a broker that was evicted while it was cut off. For a member the request changes nothing.
         leaderless = 0;
@@ -345,18 +348,21 @@ export class Membership {
 
   /** Reports this broker's facts to the cluster when they have changed. {@link stay} repeats what fails. */
   async #report(facts: MemberFacts): Promise<void> {
-    const { propose, signal } = this.#deps;
+    const { versions, propose, signal } = this.#deps;
     const own = this.#ownRecord;
     if (Object.entries(facts).every(([name, value]) => own?.[name as keyof MemberFacts] === value)) return;
-    const timeout = AbortSignal.timeout(reportTimeoutMs);
     try {
-      const command = { kind: "update", member: facts, atMs: Date.now() } as const;
-      await propose(command, { signal: AbortSignal.any([signal, timeout]) });
+      await versions.admit(facts, () =>
+        propose(
+          { kind: "update", member: facts, atMs: Date.now() },
+          { signal: AbortSignal.any([signal, AbortSignal.timeout(reportTimeoutMs)]) },
+        ),
+      );
     } catch (error) {
       // It was removed meanwhile.
       if (error instanceof ClusterRefusal && error.code === "CLUSTER_UNKNOWN_MEMBER") return;
       if (error instanceof ClusterRefusal) throw refusedStart(facts.nodeId, error.code, error.message);
-      if (!(error instanceof RaftError) && !timeout.aborted) throw error;
+      if (!isRetryable(error)) throw error;
     }
   }
 

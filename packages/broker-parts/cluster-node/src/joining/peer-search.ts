@@ -1,4 +1,4 @@
-import type { ClusterState, MemberFacts } from "@mon/cluster";
+import { type ClusterState, type MemberFacts, softwareVersion } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { JoinResponse } from "@mon/proto";
 import type { PeerCredentials } from "../access/peer-credentials.ts";
@@ -64,6 +64,7 @@ export class PeerSearch {
       ringEpoch,
       address: peerAddress,
       peerAddress,
+      version: softwareVersion(facts.version),
     };
   }
 

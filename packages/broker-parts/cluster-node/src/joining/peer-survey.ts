@@ -15,6 +15,8 @@ export interface FoundPeer extends PeerIdentity {
   readonly address: string;
   /** The peer address that it advertises. */
   readonly peerAddress: string;
+  /** Its software version, or empty if it does not report one. */
+  readonly version: string;
 }
 
 /** An entry of the list of brokers, with what was found there. */

@@ -1,9 +1,9 @@
-import type { ClusterCommand, ClusterState, ConfiguredRing, StoreScope } from "@mon/cluster";
+import type { ClusterState, ConfiguredRing, StoreScope } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import type { CallOptions } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
 import type { PeerCredentials } from "../access/peer-credentials.ts";
 import type { AgreedLog } from "../agreement/agreed-log.ts";
+import type { Consensus } from "../agreement/consensus.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 import type { IdentityFile } from "../joining/identity-file.ts";
 import { memberFacts } from "../joining/member-facts.ts";
@@ -13,6 +13,7 @@ import type { MemberServices } from "../peers/member-services.ts";
 import type { PeerClients } from "../peers/peer-clients.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { MembershipReconciler } from "./membership-reconciler.ts";
+import { VersionCheck } from "./version-check.ts";
 
 /** How often members are pinged, and the leader reconciles them, in milliseconds. */
 const heartbeatMs = 500;
@@ -32,7 +33,7 @@ export interface ParticipationDeps {
   readonly clients: PeerClients;
   /** Undefined in a cluster with certificates. */
   readonly credentials: PeerCredentials | undefined;
-  readonly propose: (command: ClusterCommand, options?: CallOptions) => Promise<ClusterState>;
+  readonly consensus: Consensus;
   readonly logger: Logger;
   /** Aborted when the broker stops. */
   readonly signal: AbortSignal;
@@ -48,6 +49,7 @@ export interface ParticipationDeps {
  */
 export class Participation {
   readonly search: PeerSearch;
+  readonly versions: VersionCheck;
   readonly #deps: ParticipationDeps;
   readonly #membership: Membership;
   #heartbeats: Heartbeats | undefined;
@@ -58,7 +60,7 @@ export class Participation {
   #staying: Promise<void> = Promise.resolve();
 
   constructor(deps: ParticipationDeps) {
-    const { config, identity, scope, version, peerPort, log, clients, propose, logger, signal } = deps;
+    const { config, identity, scope, version, peerPort, log, clients, consensus, logger, signal } = deps;
     const { agentPort, discovery } = deps.services;
     const { knownVersion } = log;
     this.#deps = deps;
@@ -81,6 +83,8 @@ export class Participation {
       state: () => this.#state,
       discovered: () => discovery?.brokersOf(identity.identity.clusterId),
     });
+    const addressOf = (nodeId: string): string | undefined => this.search.addressOf(nodeId);
+    this.versions = new VersionCheck({ facts, consensus, clients, addressOf, signal });
     this.#membership = new Membership({
       config,
       identity,
@@ -88,11 +92,12 @@ export class Participation {
       facts,
       configuredRing: deps.configuredRing,
       search: this.search,
+      versions: this.versions,
       isExcluded: () => this.#heartbeats?.exclusion !== undefined,
       log,
       logger,
       signal,
-      propose,
+      propose: (command, options) => consensus.propose(command, options),
     });
   }
 
@@ -179,7 +184,7 @@ export class Participation {
   }
 
   #createReconciler(heartbeats: Heartbeats): MembershipReconciler {
-    const { config, options, scope, services, log, propose, logger } = this.#deps;
+    const { config, options, scope, services, log, consensus, logger } = this.#deps;
     return new MembershipReconciler({
       nodeId: config.nodeId,
       heartbeats,
@@ -189,7 +194,7 @@ export class Participation {
       state: () => this.#state,
       // Without replication no data is handed over, and a new member's share would hide what the others hold.
       mayActivate: scope === "shared" || services.replicas !== undefined,
-      propose,
+      propose: (command, callOptions) => consensus.propose(command, callOptions),
       monotonicNow: () => performance.now(),
       wallNow: () => Date.now(),
     });
@@ -214,14 +219,16 @@ export class Participation {
   }
 
   async #sharePeerSecret(): Promise<void> {
-    const { credentials, log, propose, logger, signal } = this.#deps;
+    const { credentials, log, consensus, logger, signal } = this.#deps;
     if (this.#isSharingSecret || !log.isCaughtUp) return;
     credentials?.follow(this.#state);
     const command = credentials?.nextCommand(this.#state, log.status?.role === "leader", Date.now());
     if (command === undefined) return;
     this.#isSharingSecret = true;
     try {
-      await propose(command, { signal: AbortSignal.any([signal, AbortSignal.timeout(proposalTimeoutMs)]) });
+      await consensus.propose(command, {
+        signal: AbortSignal.any([signal, AbortSignal.timeout(proposalTimeoutMs)]),
+      });
     } catch (error) {
       // The next heartbeat tries again.
       logger.debug({ err: error }, "could not share the peer secret");

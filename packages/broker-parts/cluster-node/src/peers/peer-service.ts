@@ -2,12 +2,12 @@ import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { InvalidInputError } from "@mon/base/internal-errors";
 import { assertNotRemoved, ClusterRefusal, type ClusterState } from "@mon/cluster";
 import type { PeerService } from "@mon/proto";
-import { RaftError } from "@mon/raft";
 import type { PeerCredentials } from "../access/peer-credentials.ts";
 import type { ClusterIdentity } from "../joining/identity-file.ts";
 import type { FoundPeer } from "../joining/peer-survey.ts";
 import { type Admitter, admit, reportedState } from "../members/departures.ts";
 import type { OwnStatus } from "../members/own-status.ts";
+import { isRetryable, type VersionCheck } from "../members/version-check.ts";
 import type { ClusterPeers } from "./cluster-peers.ts";
 import type { PeerGate } from "./peer-gate.ts";
 import { refusalTrailer } from "./refusal-trailer.ts";
@@ -23,6 +23,8 @@ export interface PeerServiceDeps {
   readonly identity: () => ClusterIdentity;
   /** Returns this broker's identity for `Identify`, even before it has a cluster. It is undefined while the broker starts. */
   readonly self: () => FoundPeer | undefined;
+  /** Undefined while the broker starts. */
+  readonly versions: () => VersionCheck | undefined;
   readonly gate: PeerGate;
   /** Undefined in a cluster with certificates. */
   readonly credentials: Pick<PeerCredentials, "grant"> | undefined;
@@ -33,6 +35,7 @@ export function createPeerService({
   member: node,
   identity,
   self,
+  versions,
   gate,
   credentials,
 }: PeerServiceDeps): ServiceImpl<typeof PeerService> {
@@ -47,12 +50,16 @@ export function createPeerService({
       if (member === undefined) throw new ConnectError("member: missing", Code.InvalidArgument);
       gate.assertCaller(context, member.nodeId);
       const known = memberIdentity();
+      const check = versions();
+      if (check === undefined) throw new ConnectError("this broker is starting", Code.Unavailable);
       assertSameStore(node.state, isStoreShared);
       const { $typeName: _, $unknown: __, ...facts } = member;
       try {
         await gate.assertMayJoin(context, request, () => node.consensus.read());
         const wanted = clusterId || known.clusterId;
-        const state = await admit(node, { kind: "join", clusterId: wanted, member: facts, atMs: Date.now() });
+        const join = (): Promise<ClusterState> =>
+          admit(node, { kind: "join", clusterId: wanted, member: facts, atMs: Date.now() });
+        const state = await (wanted === known.clusterId ? check.admit(facts, join) : join());
         const members = [...state.members.values()].filter(
           ({ nodeId }) => reportedState(node, state, nodeId) !== "left",
         );
@@ -125,7 +132,7 @@ function connectErrorOf(error: unknown): ConnectError {
     return new ConnectError(error.message, Code.Unavailable);
   if (error instanceof ClusterRefusal)
     return new ConnectError(error.message, Code.FailedPrecondition, { [refusalTrailer]: error.code });
-  if (error instanceof RaftError) return new ConnectError(error.message, Code.Unavailable);
+  if (isRetryable(error)) return new ConnectError(error.message, Code.Unavailable);
   // The request has a value that is invalid in a command.
   if (error instanceof InvalidInputError) return new ConnectError(error.message, Code.InvalidArgument);
   throw error;

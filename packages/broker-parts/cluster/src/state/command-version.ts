@@ -45,6 +45,9 @@ export const zoneQuorumSince = 13;
 /** The version from which changes of alerts and boards record who made them, and a token can be that of a sign-in proxy. */
 export const authorsSince = 14;
 
+/** The version of 0.5.0, the oldest release that can run together with this one. A cluster that has agreed on less is raised first. */
+export const oldestCommandVersion = 14;
+
 /** The version from which all members have the defaults of 0.6.0, and the commands that these need. */
 export const safeDefaultsSince = 15;
 

@@ -197,12 +197,20 @@ function assertCompatible(state: ClusterState, { nodeId, version }: MemberFacts)
   }
   for (const other of state.members.values()) {
     if (other.nodeId === nodeId || other.state === "left" || isCompatible(version, other.version)) continue;
-    throw new ClusterRefusal(
-      "CLUSTER_VERSION_MISMATCH",
-      `${nodeId} runs ${softwareVersion(version)}, more than one minor version from ${softwareVersion(other.version)} of ${other.nodeId}: ` +
-        "upgrade all brokers, one minor version at a time",
-    );
+    throw versionMismatch({ nodeId, version }, other);
   }
+}
+
+/** Returns the refusal of a broker that is two or more minor versions from another. */
+export function versionMismatch(
+  broker: Pick<MemberFacts, "nodeId" | "version">,
+  other: Pick<MemberFacts, "nodeId" | "version">,
+): ClusterRefusal {
+  return new ClusterRefusal(
+    "CLUSTER_VERSION_MISMATCH",
+    `${broker.nodeId} runs ${softwareVersion(broker.version)}, more than one minor version from ${softwareVersion(other.version)} of ${other.nodeId}: ` +
+      "upgrade running brokers one minor version at a time, or stop all of them and start them with the newer version",
+  );
 }
 
 /** At least one other member must keep a share. */

@@ -18,9 +18,19 @@ export function announcedVersion(version: string, knownVersion: number = command
   return `${version}${version.includes("+") ? "." : "+"}commands.${knownVersion}`;
 }
 
-/** Returns the software version from an announced version. */
+/**
+ * Returns the version to record for a member that must be upgraded before it runs again, as in `0.5.0+ran.0.3.0.commands.14`.
+ *
+ * @param version - the oldest release that it may return with
+ * @param announced - the version that is recorded for it so far
+ */
+export function assumedVersion(version: string, knownVersion: number, announced: string): string {
+  return announcedVersion(`${version}+ran.${softwareVersion(announced)}`, knownVersion);
+}
+
+/** Returns the software that a member last ran, from its announced or assumed version. */
 export function softwareVersion(announced: string): string {
-  return announced.replace(mark, "");
+  return announced.replace(mark, "").replace(/^[\d.]+\+ran\./, "");
 }
 
 /** Returns the command version from an announced version. The first release announces none, and supports version 1. */
