@@ -136,7 +136,7 @@ it("shows a host's alerts, checks, state history and rejected samples", async ()
   }
 });
 
-it("starts a maintenance after a confirmation, and lists the host under a released link", async () => {
+it("starts a maintenance after a confirmation, and lists the host under its filter", async () => {
   const page = await site.open("#/hosts/web-us-01");
   await page.getByRole("button", { name: "Start maintenance" }).click();
   const dialog = page.getByRole("dialog");

@@ -82,7 +82,8 @@ export function explainYamlError(
   lines: LineCounter,
   { pos, code, message }: YAMLError,
 ): { readonly line: number; readonly value: string } {
-  const value = code === "RESOURCE_EXHAUSTION" ? "too deep a nesting" : shownName(message.split(": ")[0]!);
+  const value =
+    code === "RESOURCE_EXHAUSTION" ? "too deep a nesting" : `"${shownName(message.split(": ")[0]!)}"`;
   return oddityOf(text) ?? { line: lines.linePos(pos[0]).line, value };
 }
 
