@@ -9,7 +9,7 @@ import { openSeries, type StoredSeries } from "@mon/query-node";
 import { evaluateRule, QueryRunner } from "@mon/query-node/internal";
 import { dispatcherOf, evaluateTask } from "@mon/query-node/internal-engine";
 import { ConcurrencyLimiter } from "@mon/rpc";
-import { fragmentFromSamples, Kind, MemoryStore, type MetricStore, StoreError } from "@mon/store";
+import { type CompleteStore, fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
 import fc from "fast-check";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { histogramOf, partSamples } from "../../../tools/harness/histograms.ts";
@@ -85,7 +85,7 @@ async function openStore() {
 }
 
 /** Opens the series of a store, and counts the snapshots that are not released. */
-async function seriesOf(store: MetricStore) {
+async function seriesOf(store: CompleteStore) {
   const stored = await openSeries(new StoreSource(store));
   const { promise: pinned, resolve } = Promise.withResolvers<void>();
   const snapshot: StoredSeries["snapshot"] = async (request) => {

@@ -423,7 +423,7 @@ export class Contents {
     );
   }
 
-  /** Flushes what has ended, converts and merges; see `MetricStore.pack`. */
+  /** Flushes what has ended, converts and merges; see `Maintenance.pack`. */
   async pack(closedBeforeMs: number): Promise<PackResult> {
     await this.#flushGenerations(
       (generation) =>

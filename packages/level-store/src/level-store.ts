@@ -5,6 +5,7 @@ import {
   ChangeLog,
   type ColumnSlice,
   type CompiledMatchers,
+  type CompleteStore,
   type Deletion,
   type Expiry,
   type ExportedChunk,
@@ -19,7 +20,6 @@ import {
   type LabelCounts,
   type Loss,
   type MetricEntry,
-  type MetricStore,
   type PackResult,
   type Partition,
   type ReadRequest,
@@ -47,6 +47,7 @@ import {
 } from "@mon/store/driver";
 import type { ChecksumRequest } from "@mon/store/internal";
 import {
+  BaseStore,
   ConflictGuard,
   listMatchingHosts,
   payloadBytesOf,
@@ -135,8 +136,11 @@ const verifyBytesPerSecond = 8 * 1024 * 1024;
  * If the disk fails or is full, writes return `retry` and reads continue. The store reopens the directory with back-off until
  * it is writable again.
  */
-export class LevelStore implements MetricStore {
+export class LevelStore extends BaseStore implements CompleteStore {
   readonly kind = "level";
+  override readonly importsColumns: boolean = true;
+  override readonly writesColumns: boolean = true;
+  readonly selectsFlags: boolean = true;
   readonly durability = "fsync";
   readonly #deps: LevelStoreDeps;
   readonly #options: Required<LevelStoreOptions>;
@@ -161,6 +165,7 @@ export class LevelStore implements MetricStore {
 
   /** @throws {RangeError} when an option is out of range */
   constructor(deps: LevelStoreDeps) {
+    super();
     this.#deps = deps;
     this.#options = resolveOptions(deps.options);
     this.#limits = limitsOf(this.#options);
@@ -242,18 +247,6 @@ export class LevelStore implements MetricStore {
     this.#state = "closed";
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
-  }
-
-  get importsColumns(): boolean {
-    return true;
-  }
-
-  get writesColumns(): boolean {
-    return true;
-  }
-
   /** For mon's intake, which looks up scraped series before it writes them. It is not part of the API. */
   dictionaryOf(hostId: string): SeriesDictionary | undefined {
     return this.#directory.contents?.catalogue.host(hostId)?.dictionary;
@@ -278,7 +271,7 @@ export class LevelStore implements MetricStore {
     contents.writeTimes.note(fragments, this.#deps.now());
     try {
       const { writer } = contents;
-      const write: MetricStore["write"] = (some) =>
+      const write: CompleteStore["write"] = (some) =>
         writer.write(some, isLimited, (reason) => this.#retry(reason), screen);
       return await writeFragments({ write, writesColumns: writer.writesColumns }, fragments);
     } finally {
@@ -315,7 +308,7 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
+  override async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
     const reads = this.#reads();
     try {
       return await reads.targets(selector);
@@ -325,7 +318,10 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined> {
+  override async labelValues(
+    label: string,
+    selector: SeriesSelector,
+  ): Promise<readonly string[] | undefined> {
     const reads = this.#reads();
     try {
       return await reads.labelValues(label, selector);
@@ -351,12 +347,8 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  get selectsFlags(): boolean {
-    return true;
-  }
-
   /** The samples of all series that match, host by host. */
-  async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
+  override async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     const reads = this.#reads();
     try {
       for await (const host of reads.select(selector)) {
@@ -371,7 +363,7 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  async snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
+  override async snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
     return await this.#reads().snapshot(request);
   }
 
@@ -390,7 +382,7 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
+  override async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
     const reads = this.#reads();
     try {
       yield* reads.usage(selector);
@@ -427,7 +419,7 @@ export class LevelStore implements MetricStore {
     return metricsWithRetired(this.#readable().retired, selector);
   }
 
-  async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
+  override async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
     return labelCountsWithRetired(this.#readable().retired, signal);
   }
 
@@ -505,12 +497,12 @@ export class LevelStore implements MetricStore {
     return this.#export(partition, exportPieces);
   }
 
-  async *exportChunks(partitions: readonly Partition[]): AsyncGenerator<ExportedChunk> {
+  override async *exportChunks(partitions: readonly Partition[]): AsyncGenerator<ExportedChunk> {
     for (const partition of partitions)
       yield* withDamage(partition, () => this.#export(partition, exportChunks));
   }
 
-  fingerprints(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]> {
+  override fingerprints(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]> {
     return fingerprintsOf((request) => this.checksums(request), partitions, this.#deps.expiry?.());
   }
 
@@ -575,12 +567,12 @@ export class LevelStore implements MetricStore {
     return damagedParts(this.#readable());
   }
 
-  async lossRecords(): Promise<readonly Loss[]> {
+  override async lossRecords(): Promise<readonly Loss[]> {
     return await listLosses(this.#readable(), this.#deps.now());
   }
 
   /** A damaged segment is replaced by one with its readable samples. */
-  async endLoss(id: string): Promise<void> {
+  override async endLoss(id: string): Promise<void> {
     const part = partWithLoss(this.#writable(), id);
     try {
       await part?.salvage();
@@ -697,7 +689,7 @@ export class LevelStore implements MetricStore {
    * disk can damage data later, so call it after opening and about once a day. If a table is damaged, reads report the possible
    * loss from then on, and the directory is reopened without the damaged blocks. Writes return `retry` during the reopening.
    */
-  verify(options: VerifyOptions = {}): Promise<VerifyResult> {
+  override verify(options: VerifyOptions = {}): Promise<VerifyResult> {
     if (this.#verification !== undefined) return this.#verification;
     const running = this.#verify(options);
     this.#verification = running;

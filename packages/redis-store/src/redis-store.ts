@@ -6,6 +6,7 @@ import {
   type ChangeLog,
   type ColumnSlice,
   type CompiledMatchers,
+  type CompleteStore,
   type Deletion,
   type Durability,
   type ExportedChunk,
@@ -20,7 +21,6 @@ import {
   type LabelCounts,
   type Loss,
   type MetricEntry,
-  type MetricStore,
   type PackResult,
   type Partition,
   type ReadRequest,
@@ -41,6 +41,7 @@ import {
   type SeriesLimits,
   selectSeriesInTurns,
 } from "@mon/store/driver";
+import { BaseStore } from "@mon/store/internal";
 import { checkArguments } from "./argument-check.ts";
 import { logChangeScript } from "./changes/change-writer.ts";
 import type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
@@ -101,8 +102,12 @@ const countMsMax = 1_000;
  * A {@link MetricStore} in Redis: a single server, a primary under sentinels, or a cluster. Several brokers can share it. Each
  * sees the writes of the others through Redis alone, without exchanging messages.
  */
-export class RedisStore implements MetricStore {
+export class RedisStore extends BaseStore implements CompleteStore {
   readonly kind = "redis";
+  override readonly importsColumns: boolean = true;
+  override readonly writesColumns: boolean = true;
+  readonly selectsFlags: boolean = true;
+  readonly changes: undefined = undefined;
   readonly #deps: RedisStoreDeps;
   readonly #options: ResolvedStoreOptions;
   readonly #keys: KeySpace;
@@ -116,6 +121,7 @@ export class RedisStore implements MetricStore {
 
   /** @throws {RangeError} when an option is out of range */
   constructor(deps: RedisStoreDeps) {
+    super();
     checkArguments("RedisStore", deps);
     this.#deps = deps;
     this.#options = resolveStoreOptions(deps.options);
@@ -251,23 +257,11 @@ export class RedisStore implements MetricStore {
     this.#state = "closed";
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
-  }
-
   configure(limits: StoreLimits): void {
     this.#limits = limitsOf(resolveStoreOptions({ ...this.#limits, ...limits }));
     if (this.#parts === undefined) return;
     this.#parts.mirror.catalogue.configure(this.#limits);
     this.#parts.writer.limits = this.#limits;
-  }
-
-  get importsColumns(): boolean {
-    return true;
-  }
-
-  get writesColumns(): boolean {
-    return true;
   }
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
@@ -296,7 +290,7 @@ export class RedisStore implements MetricStore {
   }
 
   /** Gives undefined while a primary is unreachable, or a process of release 0.2.0 has used the servers within ten minutes. */
-  async askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined> {
+  override async askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined> {
     return this.#usable().changeReader.refresh(signal ? { signal } : {});
   }
 
@@ -318,7 +312,7 @@ export class RedisStore implements MetricStore {
     return { ...selector, hostIds: [...(await this.#firstTimestamps({ ...selector, range })).keys()] };
   }
 
-  async nextSampleMs(selector: SampleSelector): Promise<number> {
+  override async nextSampleMs(selector: SampleSelector): Promise<number> {
     await this.#usable().mirror.refresh();
     const timestampsMs = [...(await this.#firstTimestamps(selector)).values()];
     return timestampsMs.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
@@ -334,12 +328,8 @@ export class RedisStore implements MetricStore {
     yield* unexpiredSlices(this.#usable().reader.read(request), request, this.#deps.expiry?.());
   }
 
-  get selectsFlags(): boolean {
-    return true;
-  }
-
   /** Reads up to 64 hosts in the round trips that a single host needs. It fetches only the data of the selected series. */
-  async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
+  override async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     const { mirror, selections, reader } = this.#usable();
     const hosts = selections.list(await mirror.refreshForSamples(selector));
     const { range } = selector;
@@ -348,7 +338,10 @@ export class RedisStore implements MetricStore {
   }
 
   /** Lists the targets that {@link select} would search. It gives undefined unless the selector has a range and `isApproximate`. */
-  async targets({ range, ...selector }: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
+  override async targets({
+    range,
+    ...selector
+  }: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
     const { mirror, selections } = this.#usable();
     if (range === undefined || !selector.isApproximate) return undefined;
     const hosts = selections.list(await mirror.refreshForSamples({ ...selector, range }));
@@ -357,12 +350,12 @@ export class RedisStore implements MetricStore {
     return targets.flat();
   }
 
-  async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
+  override async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
     yield* listUsage({ ...this.#usable(), keys: this.#keys }, selector);
   }
 
   /** Whether `latest` is expensive. It fetches the whole newest report of every series list that a host has had. */
-  get isLatestCostly(): boolean {
+  override get isLatestCostly(): boolean {
     const catalogue = this.#parts?.mirror.catalogue;
     return catalogue !== undefined && catalogue.series > wideHostSeries * catalogue.hosts;
   }
@@ -416,7 +409,7 @@ export class RedisStore implements MetricStore {
     );
   }
 
-  async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
+  override async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
     const { mirror } = this.#usable();
     await mirror.refresh();
     return countLabels(mirror.catalogue, mirror.stored, () => nextQueryTurn(signal), signal);
@@ -453,7 +446,7 @@ export class RedisStore implements MetricStore {
     await this.#usable().watch.announceDelete();
   }
 
-  forgetSeries(): void {
+  override forgetSeries(): void {
     this.#parts?.writerHosts.reloadBeforeRefusing();
   }
 
@@ -497,12 +490,12 @@ export class RedisStore implements MetricStore {
       yield* unexpiredFragments(exportPartition(parts, partition), this.#deps.expiry?.());
   }
 
-  async *exportChunks(partitions: readonly Partition[]): AsyncGenerator<ExportedChunk> {
+  override async *exportChunks(partitions: readonly Partition[]): AsyncGenerator<ExportedChunk> {
     const valid = partitions.filter(({ hostId }) => isHostId(hostId));
     yield* exportChunks(this.#usable(), valid, this.#deps.expiry?.());
   }
 
-  async fingerprints(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]> {
+  override async fingerprints(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]> {
     return await fingerprintsOf(this.#usable(), partitions, this.#deps.expiry?.());
   }
 
@@ -546,11 +539,11 @@ export class RedisStore implements MetricStore {
     await this.#usable().watch.check();
   }
 
-  async lossRecords(): Promise<readonly Loss[]> {
+  override async lossRecords(): Promise<readonly Loss[]> {
     return this.#usable().watch.takeLosses();
   }
 
-  async endLoss(id: string): Promise<void> {
+  override async endLoss(id: string): Promise<void> {
     await this.#usable().watch.endLoss(id);
   }
 

@@ -4,7 +4,7 @@ import type { TimeRange } from "./sample/time-range.ts";
 export interface DamagedPart {
   /** Names it in logs. */
   readonly name: string;
-  /** Its id in `MetricStore.lossRecords`. */
+  /** Its id in `LossReporter.lossRecords`. */
   readonly lossId?: string;
   /** Its partitions start in this range. */
   readonly range: TimeRange;

@@ -1,14 +1,11 @@
 import type { ChangeLog } from "./change-log.ts";
-import { exportChunks } from "./chunk/export-chunks.ts";
-import { fingerprintsOf } from "./fragment/fingerprints.ts";
 import type { Fragment } from "./fragment/fragment.ts";
 import type { Loss } from "./loss/loss.ts";
 import type { CompiledMatchers } from "./matcher/matcher.ts";
-import { selectSamples } from "./read/select-by-host.ts";
 import type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
-import { selectUsage } from "./read/usage.ts";
 import type {
   ColumnSlice,
+  CompleteStore,
   Deletion,
   ExportedChunk,
   HostEntry,
@@ -19,7 +16,6 @@ import type {
   HostUsage,
   LabelCounts,
   MetricEntry,
-  MetricStore,
   PackResult,
   Partition,
   ReadRequest,
@@ -36,15 +32,15 @@ import type {
 /** The members that each wrapper implements itself. */
 type Own = "kind" | "durability" | "open" | "configure" | "write" | "setMetadata" | "importPartition";
 
-/** The base of stores that wrap another. It must have every optional member, with a default for a wrapped store that lacks it. */
-export abstract class ForwardingStore implements Required<Omit<MetricStore, Own>> {
+/** The base of stores that wrap another. */
+export abstract class ForwardingStore implements Omit<CompleteStore, Own> {
   /** The wrapped store, if there is one now. */
-  abstract get current(): MetricStore | undefined;
+  abstract get current(): CompleteStore | undefined;
   abstract close(): Promise<void>;
   /** Runs work on the wrapped store. */
-  protected abstract use<T>(work: (store: MetricStore) => Promise<T>): Promise<T>;
+  protected abstract use<T>(work: (store: CompleteStore) => Promise<T>): Promise<T>;
   /** Like {@link use}, for a stream. The store is chosen when the first item is requested. */
-  protected abstract stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T>;
+  protected abstract stream<T>(work: (store: CompleteStore) => AsyncIterable<T>): AsyncGenerator<T>;
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
@@ -91,11 +87,11 @@ export abstract class ForwardingStore implements Required<Omit<MetricStore, Own>
   }
 
   exportChunks(partitions: readonly Partition[]): AsyncGenerator<ExportedChunk> {
-    return this.stream((store) => exportChunks(store, partitions));
+    return this.stream((store) => store.exportChunks(partitions));
   }
 
   fingerprints(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]> {
-    return this.use((store) => fingerprintsOf(store, partitions));
+    return this.use((store) => store.fingerprints(partitions));
   }
 
   stats(): Promise<StoreStats> {
@@ -107,75 +103,66 @@ export abstract class ForwardingStore implements Required<Omit<MetricStore, Own>
   }
 
   askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined> {
-    return this.use(async (store) => store.askChanges?.(signal));
+    return this.use((store) => store.askChanges(signal));
   }
 
-  get isLatestCostly(): boolean | undefined {
-    return this.current?.isLatestCostly;
+  get isLatestCostly(): boolean {
+    return this.current?.isLatestCostly ?? false;
   }
 
-  get writesColumns(): boolean | undefined {
-    return this.current?.writesColumns;
+  get writesColumns(): boolean {
+    return this.current?.writesColumns ?? false;
   }
 
-  get importsColumns(): boolean | undefined {
-    return this.current?.importsColumns;
-  }
-
-  get selectsFlags(): boolean {
-    return true;
+  get importsColumns(): boolean {
+    return this.current?.importsColumns ?? false;
   }
 
   select(selector: SampleSelector): AsyncGenerator<HostRuns> {
-    return this.stream((store) => selectSamples(store, selector));
+    return this.stream((store) => store.select(selector));
   }
 
   usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
-    return this.stream((store) => selectUsage(store, selector));
+    return this.stream((store) => store.usage(selector));
   }
 
   targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
-    return this.use(async (store) => store.targets?.(selector));
+    return this.use((store) => store.targets(selector));
   }
 
   labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined> {
-    return this.use(async (store) => store.labelValues?.(label, selector));
+    return this.use((store) => store.labelValues(label, selector));
   }
 
   nextSampleMs(selector: SampleSelector): Promise<number | undefined> {
-    return this.use(async (store) => store.nextSampleMs?.(selector));
+    return this.use((store) => store.nextSampleMs(selector));
   }
 
   snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
-    return this.use(async (store) => store.snapshot?.(request));
+    return this.use((store) => store.snapshot(request));
   }
 
   labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined> {
-    return this.use(async (store) => store.labelCounts?.(signal));
+    return this.use((store) => store.labelCounts(signal));
   }
 
   forgetSeries(): void {
-    this.current?.forgetSeries?.();
+    this.current?.forgetSeries();
   }
 
-  async lossRecords(): Promise<readonly Loss[]> {
-    return (await this.use(async (store) => store.lossRecords?.())) ?? [];
+  lossRecords(): Promise<readonly Loss[]> {
+    return this.use((store) => store.lossRecords());
   }
 
-  async endLoss(id: string): Promise<void> {
-    await this.use(async (store) => store.endLoss?.(id));
+  endLoss(id: string): Promise<void> {
+    return this.use((store) => store.endLoss(id));
   }
 
   deleteSamples(deletion: Deletion): Promise<void> {
-    return this.use(async (store) => {
-      if (store.deleteSamples === undefined)
-        throw new TypeError(`a store of the kind ${store.kind} cannot delete samples`);
-      await store.deleteSamples(deletion);
-    });
+    return this.use((store) => store.deleteSamples(deletion));
   }
 
-  async verify(options?: VerifyOptions): Promise<VerifyResult> {
-    if (this.current?.verify === undefined) return { bytes: 0, damage: [] };
-    return this.use((store) => store.verify!(options));
+  verify(options?: VerifyOptions): Promise<VerifyResult> {
+    return this.use((store) => store.verify(options));
   }
 }

@@ -49,7 +49,6 @@ export {
 } from "./read/reduction.ts";
 export { selectByHost, selectSamples } from "./read/select-by-host.ts";
 export type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
-export { selectUsage } from "./read/usage.ts";
 export { Expiry, type ExpiryData } from "./retention/expiry.ts";
 export { type SeriesPolicy, SeriesRetention } from "./retention/series-retention.ts";
 export { decodeSamples } from "./sample/decode-samples.ts";
@@ -67,32 +66,49 @@ export {
 } from "./sample/sample.ts";
 export { allTime, type TimeRange } from "./sample/time-range.ts";
 export type {
+  Appender,
   ColumnSlice,
+  CompleteStore,
+  Deleter,
   Deletion,
   Durability,
   ExportedChunk,
   HostEntry,
   HostLatest,
+  HostLister,
+  HostReader,
   HostRuns,
   HostSeries,
   HostsRequest,
   HostUsage,
   ImportReceipt,
+  Inventory,
   LabelCounts,
   LatestSample,
+  LossReporter,
+  Maintenance,
+  MetadataAppender,
   MetricEntry,
   MetricStore,
   PackResult,
   Partition,
+  PartitionExporter,
+  PartitionImporter,
+  PartitionLister,
+  Querier,
+  QueryShortcuts,
   ReadRequest,
   SampleSelector,
+  SeriesLister,
   SeriesSelector,
   SeriesSubset,
   SeriesTarget,
   SeriesUsage,
+  StatsReporter,
   StoreLimits,
   StoreStats,
   TrimResult,
+  UsageReader,
   UsageSelector,
   ValueConflict,
   VerifyOptions,

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export { BaseStore } from "./base-store.ts";
 export { hostMemoryBytes } from "./catalogue/catalogue.ts";
 export { isOldEnough } from "./catalogue/ended-series.ts";
 export { listMatchingHosts } from "./catalogue/host-list.ts";
@@ -17,12 +18,11 @@ export { SlotSet } from "./catalogue/slot-set.ts";
 export { inTurns, StepBudget, sorted as sortedInTurns } from "./catalogue/turns.ts";
 export { stretchesMax, stretchMs } from "./change-log.ts";
 export { Decimals, powerOfTen } from "./chunk/decimals.ts";
-export { chunksOfFragments, exportChunks, splitForChunks, withDamage } from "./chunk/export-chunks.ts";
+export { chunksOfFragments, splitForChunks, withDamage } from "./chunk/export-chunks.ts";
 export { summarize } from "./chunk/summary.ts";
 export { ConflictGuard, type WriteScreen } from "./conflicts/conflict-guard.ts";
 export { withConflictCheck, withStoredValues } from "./conflicts/value-conflict.ts";
 export { ForwardingStore } from "./forwarding-store.ts";
-export { fingerprintsOf } from "./fragment/fingerprints.ts";
 export {
   ascendingEnd,
   type ColumnFragment,

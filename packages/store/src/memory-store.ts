@@ -1,3 +1,4 @@
+import { BaseStore } from "./base-store.ts";
 import { type Admission, Catalogue, type CatalogueOptions } from "./catalogue/catalogue.ts";
 import { listHosts } from "./catalogue/host-list.ts";
 import { latestInTurns } from "./catalogue/latest-values.ts";
@@ -14,10 +15,10 @@ import { fragmentsOfColumns } from "./fragment/column-fragments.ts";
 import { type Fragment, fragmentId } from "./fragment/fragment.ts";
 import type { Piece, PieceName } from "./fragment/piece.ts";
 import { ColumnBuilder } from "./read/columns.ts";
-import { selectSamples } from "./read/select-by-host.ts";
 import { seriesKey } from "./sample/sample.ts";
 import {
   type ColumnSlice,
+  type CompleteStore,
   comparePartitions,
   type Deletion,
   type HostEntry,
@@ -26,7 +27,6 @@ import {
   type HostsRequest,
   type ImportReceipt,
   type MetricEntry,
-  type MetricStore,
   type PackResult,
   type Partition,
   type ReadRequest,
@@ -57,7 +57,7 @@ export interface MemoryStoreOptions extends CatalogueOptions {
  * An in-memory store for tests, and the simple reference that other stores are compared with. It keeps everything until it is
  * trimmed, so the caller must limit what is written.
  */
-export class MemoryStore implements MetricStore {
+export class MemoryStore extends BaseStore implements CompleteStore {
   readonly kind = "memory";
   readonly durability = "memory";
   readonly changes: ChangeLog = new ChangeLog();
@@ -67,7 +67,7 @@ export class MemoryStore implements MetricStore {
   #bytes = 0;
   #conflicts = 0;
   #open = false;
-  readonly #guard = new ConflictGuard({ select: (selector) => selectSamples(this, selector), now: () => 0 });
+  readonly #guard = new ConflictGuard({ select: (selector) => this.select(selector), now: () => 0 });
   readonly #breathe: () => Promise<void>;
   readonly #now: () => number;
 
@@ -77,6 +77,7 @@ export class MemoryStore implements MetricStore {
     now = () => Number.POSITIVE_INFINITY,
     ...limits
   }: MemoryStoreOptions = {}) {
+    super();
     this.#catalogue = new Catalogue(limits);
     this.#breathe = breathe;
     this.#now = now;
@@ -88,10 +89,6 @@ export class MemoryStore implements MetricStore {
 
   async close(): Promise<void> {
     this.#open = false;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
   }
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {

@@ -70,7 +70,7 @@ export interface SeriesSelector {
   readonly range?: TimeRange;
   /** Asks the store to spend further reads on omitting series outside the range, for a list that users see. A store may ignore it. */
   readonly checksRange?: boolean | undefined;
-  /** Lets {@link MetricStore.targets} include targets without samples in the range, if that is faster. */
+  /** Lets {@link QueryShortcuts.targets} include targets without samples in the range, if that is faster. */
   readonly isApproximate?: boolean | undefined;
   /** Lets `series` and `select` omit the hosts on unreachable servers, instead of failing. The result does not say so. A store may ignore it. */
   readonly skipsUnreachable?: boolean | undefined;
@@ -404,47 +404,13 @@ export interface StoreStats {
   };
 }
 
-/**
- * A store of metric samples. Fragments are content-addressed, so a write needs no prior read and is idempotent. Readers fold
- * conflicting values (R4), so every store returns the same result regardless of arrival order.
- *
- * The lifecycle is `new` → `open()` → in use → `close()`. Calls on a store that is not open throw {@link StoreError}
- * `STORE_NOT_OPEN`. All methods may be called concurrently. Every read that starts after a write has resolved sees its
- * fragments.
- */
-export interface MetricStore extends AsyncDisposable {
-  /** Names the kind of store in logs and metrics: "memory", "level", "redis". */
-  readonly kind: string;
-  /** The durability of an acknowledged write. */
-  readonly durability: Durability;
-
+/** Writes samples. */
+export interface Appender {
   /**
-   * Tracks which time ranges have changed. If the object is replaced, anything may have changed. It is absent if other
-   * processes write to the same data.
-   */
-  readonly changes?: ChangeLog | undefined;
-  /**
-   * Replaces `changes` in a store that other processes write to. The log has all changes that any process acknowledged before the
-   * call. The result is undefined while the store cannot know them.
-   */
-  askChanges?(signal?: AbortSignal): Promise<ChangeLog | undefined>;
-  /** Whether {@link MetricStore.select} finds the last values of some series with less work than {@link MetricStore.latest}. */
-  readonly isLatestCostly?: boolean | undefined;
-  /** Whether {@link MetricStore.select} supports `withFlags`. Otherwise `selectSamples` gets flags from {@link MetricStore.read}. */
-  readonly selectsFlags?: boolean | undefined;
-  /**
-   * Whether {@link MetricStore.write} accepts fragments with `columns`. It applies the series limits at their first timestamp, and
+   * Whether {@link Appender.write} accepts fragments with `columns`. It applies the series limits at their first timestamp, and
    * the result holds for all rows. Other stores are given a fragment for each row.
    */
-  readonly writesColumns?: boolean | undefined;
-  /** Whether {@link MetricStore.importPartition} accepts fragments with `columns`. */
-  readonly importsColumns?: boolean | undefined;
-
-  /** @throws {StoreError} STORE_LOCKED, STORE_UNUSABLE, STORE_VERSION_UNKNOWN, STORE_UNAVAILABLE */
-  open(): Promise<void>;
-  /** Finishes writes under way and frees all resources. Idempotent, safe before `open`. */
-  close(): Promise<void>;
-
+  readonly writesColumns: boolean;
   /**
    * Writes fragments. The promise does not reject if one of them fails; its {@link WriteFate} reports that. A fragment is
    * rejected if its bytes are not canonical, or its timestamp is not a whole millisecond that a `Date` can hold.
@@ -453,35 +419,49 @@ export interface MetricStore extends AsyncDisposable {
    * @returns one result for each fragment, in order
    */
   write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]>;
+}
 
+/** Lists series. */
+export interface SeriesLister {
   /** The series that match, host by host in order of id. @throws {StoreError} STORE_MATCHER_INVALID */
   series(selector: SeriesSelector): AsyncIterable<HostSeries>;
+}
+
+/** Selects samples, which is how queries read. */
+export interface Querier extends SeriesLister {
+  /**
+   * Yields the samples of all matching series in order of host id, by default with one complete result for each host.
+   *
+   * @throws {StoreError} STORE_MATCHER_INVALID
+   */
+  select(selector: SampleSelector): AsyncIterable<HostRuns>;
+}
+
+/** Reads one host in order of time, which is how maintenance reads. */
+export interface HostReader {
   /**
    * The samples of one host, in slices of at most {@link sliceSamplesMax} samples, plus those of the last timestamp. The
    * store reads as slices are asked for, and frees what it holds when the reader stops.
    */
   read(request: ReadRequest): AsyncIterable<ColumnSlice>;
-  /**
-   * Yields the samples of all matching series in order of host id, by default with one complete result for each host. Queries call it
-   * through `selectSamples`, which falls back to a {@link MetricStore.read} of each host if a store omits the method.
-   *
-   * @throws {StoreError} STORE_MATCHER_INVALID
-   */
-  select?(selector: SampleSelector): AsyncIterable<HostRuns>;
-  /**
-   * Lets a worker thread read samples from the store's files. It is absent, or gives undefined, if they must be read with
-   * {@link MetricStore.select}.
-   *
-   * @throws {StoreError} STORE_MATCHER_INVALID
-   */
-  snapshot?(request: SnapshotRequest): Promise<StoreSnapshot | undefined>;
-  /**
-   * The usage of the series that match, host by host in order of id, from indexes: its cost depends little on the number of samples.
-   * `selectUsage` gives the same from any store.
-   *
-   * @throws {StoreError} STORE_MATCHER_INVALID
-   */
-  usage?(selector: UsageSelector): AsyncIterable<HostUsage>;
+}
+
+/** Lists hosts. */
+export interface HostLister {
+  /** Hosts by id. */
+  hosts(request: HostsRequest): Promise<readonly HostEntry[]>;
+}
+
+/** Writes the metadata of hosts. */
+export interface MetadataAppender {
+  /** Sets metadata of a host; keys not named stay as they are. */
+  setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void>;
+}
+
+/** Answers from what a store knows about its hosts and series, without reading samples. */
+export interface Inventory extends SeriesLister, HostLister {
+  /** Whether {@link Querier.select} finds the last values of some series with less work than {@link Inventory.latest}. */
+  readonly isLatestCostly: boolean;
   /**
    * Returns the last values of hosts from an index, in the given order. Hosts without data are omitted.
    *
@@ -493,61 +473,64 @@ export interface MetricStore extends AsyncDisposable {
     matchers?: CompiledMatchers,
     sinceMs?: number,
   ): Promise<readonly HostLatest[]>;
-  /** Hosts by id. */
-  hosts(request: HostsRequest): Promise<readonly HostEntry[]>;
   /** Metrics by name. @throws {StoreError} STORE_MATCHER_INVALID */
   metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]>;
+}
+
+/** Faster ways to answer some queries. After a result of undefined, the caller uses a {@link Querier}. */
+export interface QueryShortcuts {
   /**
-   * Returns the targets of the series that `series` would list, in any order and much faster. It is absent, or gives undefined,
-   * where the store has no index for that.
+   * Returns a log of all changes that any process acknowledged before the call, or undefined while the store cannot know them. Unlike
+   * `changes`, it also works in a store that other processes write to.
+   */
+  askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined>;
+  /**
+   * Lets a worker thread read samples from the store's files. It gives undefined if they must be read with
+   * {@link Querier.select}.
    *
    * @throws {StoreError} STORE_MATCHER_INVALID
    */
-  targets?(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined>;
+  snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined>;
+  /**
+   * Returns the targets of the series that `series` would list, in any order and much faster. It gives undefined where the store has no index for that.
+   *
+   * @throws {StoreError} STORE_MATCHER_INVALID
+   */
+  targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined>;
   /**
    * Returns the distinct values of a label among exactly the series that `series` would list, in any order and without the empty
-   * value. It is absent, or gives undefined, where the store has no index for that.
+   * value. It gives undefined where the store has no index for that.
    *
    * @param label - a stored label, or `__name__` for the names of the metrics
    * @throws {StoreError} STORE_MATCHER_INVALID
    */
-  labelValues?(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined>;
+  labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined>;
+  /** Counts series by label without listing them. It gives undefined where the store has no index for that. */
+  labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined>;
   /**
-   * Returns a lower bound on the first timestamp that any of the hosts has in the range, or infinity if they have none. It is absent,
-   * or gives undefined, where `series` with a range finds empty time as cheaply.
+   * Returns a lower bound on the first timestamp that any of the hosts has in the range, or infinity if they have none. It gives undefined where `series` with a range finds empty time as cheaply.
    */
-  nextSampleMs?(selector: Pick<SampleSelector, "hostIds" | "range" | "signal">): Promise<number | undefined>;
-  /** Counts series by label without listing them. It is absent, or gives undefined, where the store has no index for that. */
-  labelCounts?(signal?: AbortSignal): Promise<LabelCounts | undefined>;
-  /** Sets metadata of a host; keys not named stay as they are. */
-  setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void>;
+  nextSampleMs(selector: SampleSelector): Promise<number | undefined>;
+}
 
+/** Reports what series cost. */
+export interface UsageReader {
   /**
-   * Removes whole blocks that end at or before `beforeMs`, and series and hosts whose last sample is older. A host that has
-   * only metadata is removed if the metadata is older or, in a store that expires data by itself, when it expires.
-   */
-  trim(beforeMs: number): Promise<TrimResult>;
-  /**
-   * Deletes the samples that were written before the call. Samples that are written after it has resolved are kept, whatever their
-   * timestamps. The last value of a series becomes its newest remaining sample, and a series without samples is removed. A series
-   * that remains may keep the kind of a deleted sample. The space may be freed only by a later {@link MetricStore.pack}.
-   * A series whose remaining samples are all older than the cutoff of the last trim may be removed before the next trim.
+   * The usage of the series that match, host by host in order of id. A store without indexes for it reads the samples.
    *
-   * @throws {StoreError} STORE_MATCHER_INVALID, and then nothing is deleted; STORE_UNAVAILABLE, and then some of it may be: call it again
+   * @throws {StoreError} STORE_MATCHER_INVALID
    */
-  deleteSamples?(deletion: Deletion): Promise<void>;
-  /** Drops what this process has cached about the series of hosts, after another process has deleted from the same data. */
-  forgetSeries?(): void;
-  /**
-   * Packs the blocks that ended at or before `closedBeforeMs`, which does not change what reads return. A block that would not
-   * shrink is left unchanged and is not counted. A store that does not pack returns zeros. Calls may overlap with each other
-   * and with all other methods.
-   *
-   * @throws {StoreError} STORE_UNAVAILABLE; what was packed by then stays packed
-   */
-  pack(closedBeforeMs: number): Promise<PackResult>;
+  usage(selector: UsageSelector): AsyncIterable<HostUsage>;
+}
+
+/** Lists partitions. */
+export interface PartitionLister {
   /** Partitions that have data, in no given order. */
   partitions(): AsyncIterable<Partition>;
+}
+
+/** The source of a migration or a backup. */
+export interface PartitionExporter extends PartitionLister {
   /**
    * Yields the content of a partition as fragments, in time order. The fragments of a packed block are rebuilt from its
    * columns. They may differ from those that were written, but hold the same samples.
@@ -556,23 +539,118 @@ export interface MetricStore extends AsyncDisposable {
    */
   exportPartition(partition: Partition): AsyncIterable<Fragment>;
   /**
-   * Yields the same samples as chunks, and copies compressed columns without decoding them. The chunks of a partition may overlap, and
+   * Yields the samples of partitions as chunks, and copies compressed columns without decoding them. The chunks of a partition may overlap, and
    * its damage follows them.
    *
    * @param partitions - of one day of UTC, sorted by host and then by time
    */
-  exportChunks?(partitions: readonly Partition[]): AsyncIterable<ExportedChunk>;
+  exportChunks(partitions: readonly Partition[]): AsyncIterable<ExportedChunk>;
   /**
-   * Returns a text for each partition that changes whenever its export does, without reading the samples. It may also change at other
+   * Returns a text for each partition that changes whenever its export does. It may also change at other
    * times, and is undefined while the store cannot tell.
    *
    * @param partitions - of one day of UTC
    */
-  fingerprints?(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]>;
+  fingerprints(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]>;
+}
+
+/** The target of a migration or a restore. */
+export interface PartitionImporter {
+  /** The durability of an acknowledged write. */
+  readonly durability: Durability;
+  /** Whether {@link PartitionImporter.importPartition} accepts fragments with `columns`. */
+  readonly importsColumns: boolean;
   /** Writes fragments of a partition without applying the series limit. It rejects unless all are stored completely. */
   importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt>;
+}
 
+/** Deletes samples on request. */
+export interface Deleter {
+  /**
+   * Deletes the samples that were written before the call. Samples that are written after it has resolved are kept, whatever their
+   * timestamps. The last value of a series becomes its newest remaining sample, and a series without samples is removed. A series
+   * that remains may keep the kind of a deleted sample. The space may be freed only by a later {@link Maintenance.pack}.
+   * A series whose remaining samples are all older than the cutoff of the last trim may be removed before the next trim.
+   *
+   * @throws {StoreError} STORE_MATCHER_INVALID, and then nothing is deleted; STORE_UNAVAILABLE, and then some of it may be: call it again
+   */
+  deleteSamples(deletion: Deletion): Promise<void>;
+  /** Drops what this process has cached about the series of hosts, after another process has deleted from the same data. */
+  forgetSeries(): void;
+}
+
+/** The periodic work on a store. */
+export interface Maintenance {
+  /**
+   * Removes whole blocks that end at or before `beforeMs`, and series and hosts whose last sample is older. A host that has
+   * only metadata is removed if the metadata is older or, in a store that expires data by itself, when it expires.
+   */
+  trim(beforeMs: number): Promise<TrimResult>;
+  /**
+   * Packs the blocks that ended at or before `closedBeforeMs`, which does not change what reads return. A block that would not
+   * shrink is left unchanged and is not counted. A store that does not pack returns zeros. Calls may overlap with each other
+   * and with all other methods.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE; what was packed by then stays packed
+   */
+  pack(closedBeforeMs: number): Promise<PackResult>;
+  /**
+   * Verifies the checksums of all stored data at a limited rate, while the store stays in use. A concurrent call shares the
+   * running verification. It verifies no bytes if the underlying storage verifies itself or has no checksums.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE if the verification cannot continue
+   */
+  verify(options?: VerifyOptions): Promise<VerifyResult>;
+}
+
+/** Reports lost samples. */
+export interface LossReporter {
+  /**
+   * Lists the losses that the store has detected. Each keeps its id while the store has it.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
+  lossRecords(): Promise<readonly Loss[]>;
+  /**
+   * Stops reporting a loss, after its samples have been restored or given up. Readable samples are kept. An unknown id is ignored.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
+  endLoss(id: string): Promise<void>;
+}
+
+/** Reports the size and the health of a store. */
+export interface StatsReporter {
   stats(): Promise<StoreStats>;
+}
+
+/** A store with all members, as each of mon's stores is. Only its owner gets this interface; other code gets the ones that it uses. */
+export interface CompleteStore
+  extends Appender,
+    Querier,
+    HostReader,
+    MetadataAppender,
+    Inventory,
+    QueryShortcuts,
+    UsageReader,
+    PartitionExporter,
+    PartitionImporter,
+    Deleter,
+    Maintenance,
+    LossReporter,
+    StatsReporter,
+    AsyncDisposable {
+  /** Names the kind of store in logs and metrics: "memory", "level", "redis". */
+  readonly kind: string;
+  /**
+   * Tracks which time ranges have changed. If the object is replaced, anything may have changed. It is undefined if other
+   * processes write to the same data.
+   */
+  readonly changes: ChangeLog | undefined;
+  /** @throws {StoreError} STORE_LOCKED, STORE_UNUSABLE, STORE_VERSION_UNKNOWN, STORE_UNAVAILABLE */
+  open(): Promise<void>;
+  /** Finishes writes under way and frees all resources. Idempotent, safe before `open`. */
+  close(): Promise<void>;
   /**
    * Changes the limits for later writes. Omitted limits keep their values. The change is not persisted, so a new store object
    * starts with the limits of its options.
@@ -580,24 +658,29 @@ export interface MetricStore extends AsyncDisposable {
    * @throws {RangeError} when one is out of range, and then nothing has changed
    */
   configure(limits: StoreLimits): void;
-  /**
-   * Verifies the checksums of all stored data at a limited rate, while the store stays in use. A concurrent call shares the
-   * running verification. The method is absent if the underlying storage verifies itself or has no checksums.
-   *
-   * @throws {StoreError} STORE_UNAVAILABLE if the verification cannot continue
-   */
-  verify?(options?: VerifyOptions): Promise<VerifyResult>;
-  /**
-   * Lists the losses that the store has detected. Each keeps its id while the store has it. The method is absent if the store cannot
-   * detect any.
-   *
-   * @throws {StoreError} STORE_UNAVAILABLE
-   */
-  lossRecords?(): Promise<readonly Loss[]>;
-  /**
-   * Stops reporting a loss, after its samples have been restored or given up. Readable samples are kept. An unknown id is ignored.
-   *
-   * @throws {StoreError} STORE_UNAVAILABLE
-   */
-  endLoss?(id: string): Promise<void>;
+}
+
+/** The members that a {@link MetricStore} may lack. */
+type OptionalProperty = "changes" | "isLatestCostly" | "writesColumns" | "importsColumns";
+type OptionalMethod =
+  | ("select" | "usage" | "exportChunks" | "fingerprints" | "verify")
+  | (keyof QueryShortcuts | keyof Deleter | keyof LossReporter);
+
+type OptionalMembers = Partial<Pick<CompleteStore, OptionalMethod>> & {
+  readonly [Name in OptionalProperty]?: CompleteStore[Name] | undefined;
+};
+
+/**
+ * A store of metric samples. Fragments are content-addressed, so a write needs no prior read and is idempotent. Readers fold
+ * conflicting values (R4), so every store returns the same result regardless of arrival order.
+ *
+ * The lifecycle is `new` → `open()` → in use → `close()`. Calls on a store that is not open throw {@link StoreError}
+ * `STORE_NOT_OPEN`. All methods may be called concurrently. Every read that starts after a write has resolved sees its
+ * fragments.
+ *
+ * `selectSamples`, the functions for backups and the conformance suite also work with a store that lacks the optional members.
+ */
+export interface MetricStore extends Omit<CompleteStore, OptionalProperty | OptionalMethod>, OptionalMembers {
+  /** Whether {@link Querier.select} supports `withFlags`. Otherwise `selectSamples` gets flags from {@link HostReader.read}. */
+  readonly selectsFlags?: boolean | undefined;
 }

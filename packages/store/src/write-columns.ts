@@ -6,7 +6,7 @@ import {
   rowsOf,
   withoutSamples,
 } from "./fragment/fragment-columns.ts";
-import type { MetricStore, WriteFate } from "./store.ts";
+import type { Appender, MetricStore, WriteFate } from "./store.ts";
 
 type Write<Written = Fragment> = (fragments: readonly Written[]) => Promise<readonly WriteFate[]>;
 
@@ -15,10 +15,10 @@ const rowBatch = { rows: 500, bytes: 1_048_576 } as const;
 
 /** Writes fragments, which may have columns, to any store. */
 export function writeFragments(
-  store: Pick<MetricStore, "write" | "writesColumns">,
+  store: Pick<MetricStore, keyof Appender>,
   fragments: readonly Fragment[],
 ): Promise<readonly WriteFate[]> {
-  if (store.writesColumns === true || !fragments.some(hasColumns)) return store.write(fragments);
+  if (store.writesColumns || !fragments.some(hasColumns)) return store.write(fragments);
   const write: Write = (rows) => store.write(rows);
   return writeAfterFirstRows(fragments, write, (admitted) => writeLaterRows(admitted, write));
 }

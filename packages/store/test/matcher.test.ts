@@ -57,8 +57,8 @@ describe("matchers", () => {
     const [texts, expression] = ["user|system", "us.*r"].map((value) =>
       compileMatchers([{ label: "mode", type: "=~", value }]),
     );
-    expect(texts!.onSeries).toMatchObject([{ runs: false }]);
-    expect(expression!.onSeries).toMatchObject([{ runs: true }]);
+    expect(texts!.onSeries).toMatchObject([{ size: 0 }]);
+    expect(expression!.onSeries[0]!.size).toBeGreaterThan(0);
   });
 
   it("let a dot stand for a line break, and a flag in the expression change case", () => {

@@ -10,7 +10,7 @@ import type { Logger } from "@mon/runtime";
 import type { Page, TlsFiles } from "@mon/server";
 import type { OwnAgent } from "@mon/server/internal";
 import { type SharedLog, UnusedFiles } from "@mon/shared-state/internal";
-import type { MetricStore } from "@mon/store";
+import type { CompleteStore } from "@mon/store";
 import type { CreatedStore, Migrations } from "@mon/store-node";
 import { version } from "../version.ts";
 
@@ -52,7 +52,7 @@ export interface Context extends BrokerDeps {
   /** The current configuration, in which live keys change while the broker runs. */
   readonly inForce: { config: BrokerConfig };
   /** The store. During a migration it wraps both the source and the target. */
-  readonly store: MetricStore;
+  readonly store: CompleteStore;
   /** Commits the changes of rules, boards, tokens and all other shared state. */
   readonly log: SharedLog;
   readonly unusedFiles: UnusedFiles;

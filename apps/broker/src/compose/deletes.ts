@@ -34,7 +34,7 @@ export function composeDeletes(
       deleteFromStore: (deletion) => storeNode.deletes.delete(deletion),
       deleted: () => {
         ingestion.intake.forgetRepeats();
-        store.forgetSeries?.();
+        store.forgetSeries();
       },
       now: time.correctedClock.now,
       logger,

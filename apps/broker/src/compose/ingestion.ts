@@ -57,7 +57,7 @@ export function composeIngestion(
     {
       store: created.store,
       // Brokers of earlier releases would store only the first row.
-      allowsColumns: () => store.writesColumns === true && (cluster?.formats.allowsColumns ?? true),
+      allowsColumns: () => store.writesColumns && (cluster?.formats.allowsColumns ?? true),
       allowsHistograms: () => cluster?.formats.allowsHistograms ?? true,
       queue: storeNode.queue,
       routes: replication ?? router,

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { replaceFile } from "@mon/base/internal";
 import { type Logger, makeDirectory, writeDurably } from "@mon/runtime";
-import type { MetricStore } from "@mon/store";
+import type { HostLister } from "@mon/store";
 import * as z from "zod";
 import type { ClockCheck, KnownTime } from "./clock-check.ts";
 
@@ -41,7 +41,7 @@ export class ClockWatch {
    *
    * @param store - an open store. If there is no file, its newest report provides the known time
    */
-  async start(store: Pick<MetricStore, "hosts"> | undefined): Promise<void> {
+  async start(store: HostLister | undefined): Promise<void> {
     const known = this.#hasFile || store === undefined ? undefined : await newestIn(store);
     if (known !== undefined) this.#deps.check.begin(known);
     this.#check();
@@ -107,7 +107,7 @@ export class ClockWatch {
 const hostsPerPage = 1_000;
 
 /** The time of the newest report in a store; undefined when it has none. O(hosts). */
-async function newestIn(store: Pick<MetricStore, "hosts">): Promise<KnownTime | undefined> {
+async function newestIn(store: HostLister): Promise<KnownTime | undefined> {
   let knownMs = 0;
   let after: string | undefined;
   do {

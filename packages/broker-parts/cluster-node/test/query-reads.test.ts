@@ -105,10 +105,7 @@ class Pair implements AsyncDisposable {
   }
 }
 
-it.each([
-  ["ScanReplicas", true],
-  ["ReadReplicas", false],
-])("a query over a thousand hosts costs one call of %s to each other broker", async (call, selects) => {
+it("a query over a thousand hosts costs one call to each other broker", async () => {
   await using pair = new Pair();
   await pair.start();
   const sample = { name: "up", labels: [], kind: Kind.gauge, value: 1, flags: 0 };
@@ -117,7 +114,7 @@ it.each([
     await store.write([fragmentFromSamples(`web-${host}`, startMs + host, [sample])]);
   }
   const view = pair.brokers.a.view();
-  const slices = queryRange(view, { name: "up", startMs, endMs: startMs + hosts, stepMs: 0 }, { selects });
+  const slices = queryRange(view, { name: "up", startMs, endMs: startMs + hosts, stepMs: 0 });
   const found = new Set<string>();
   for (let next = await slices.next(); ; next = await slices.next()) {
     if (next.done === true) {
@@ -127,7 +124,7 @@ it.each([
     for (const { hostId } of next.value) found.add(hostId);
   }
   expect([found.size, view.missing.size]).toEqual([hosts, 0]);
-  expect(pair.calls.filter((name) => /^(Scan|Read)Replicas$/.test(name))).toEqual([call]);
+  expect(pair.calls.filter((name) => /^(Scan|Read)Replicas$/.test(name))).toEqual(["ScanReplicas"]);
 });
 
 it("a selection of many hosts whose copies differ is two requests to each other broker, and gives what reads of each host do", async () => {

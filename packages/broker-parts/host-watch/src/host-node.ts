@@ -10,7 +10,7 @@ import type { QuerySource } from "@mon/query";
 import type { Routes } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import { hostsPart, LocalLog } from "@mon/shared-state/internal";
-import type { MetricStore } from "@mon/store";
+import type { HostLister } from "@mon/store";
 import type { Registry } from "prom-client";
 import { AgentVerifier } from "./agent-verifier.ts";
 import { AllowedAddresses } from "./allowed-addresses.ts";
@@ -41,7 +41,7 @@ export interface HostNodeDeps extends Pick<HostWatchDeps, "isUnscraped"> {
    * saved in the same directory.
    */
   readonly file: string | undefined;
-  readonly store: Pick<MetricStore, "hosts">;
+  readonly store: HostLister;
   /** The intake, which stores the hosts' history and provides the log of recent rejections. */
   readonly intake: () => Pick<Intake, "submit"> & Partial<Pick<Intake, "rejected">>;
   readonly source: QuerySource;

@@ -25,7 +25,7 @@ import type { QuerySource } from "@mon/query";
 import { peerMessageBytesMax } from "@mon/rpc";
 import { type MemberGate, servePeers } from "@mon/rpc/internal";
 import { type Logger, pause, Recurring } from "@mon/runtime";
-import type { Fragment, MetricStore } from "@mon/store";
+import type { Fragment, HostLister } from "@mon/store";
 import { isInternalHost } from "@mon/store/internal";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import type { AllowedAddresses } from "./allowed-addresses.ts";
@@ -65,7 +65,7 @@ export interface HostWatchDeps extends Pick<HostMonitorDeps, "isUnscraped"> {
   /** The file that saves each host's report interval across restarts; undefined to save none. */
   readonly rhythmFile: string | undefined;
   /** The store, which lists the hosts that reported before this broker started. */
-  readonly store: Pick<MetricStore, "hosts">;
+  readonly store: HostLister;
   /** The samples, which show whether the targets of a node were removed. Without it, no host retires for that reason. */
   readonly source?: QuerySource | undefined;
   /** The file that lists hosts, the checks, and the addresses that checks may connect to. */

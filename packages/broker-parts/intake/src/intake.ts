@@ -1,5 +1,5 @@
 import { type Clock, monotonicNow } from "@mon/base";
-import type { Fragment, Kind, MetricStore, WriteFate } from "@mon/store";
+import type { Appender, Fragment, Kind, WriteFate } from "@mon/store";
 import {
   type DictionaryStore,
   hasColumns,
@@ -64,14 +64,15 @@ export interface IntakeRoutes {
 }
 
 /** A queue for reports whose senders accept that they are stored later. */
-export interface IntakeQueue extends Pick<MetricStore, "write"> {
+export interface IntakeQueue {
+  write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]>;
   /** Whether it accepts reports now; if not, they go to the store. */
   readonly isOpen: boolean;
 }
 
 /** Dependencies of an {@link Intake}. */
 export interface IntakeDeps {
-  readonly store: Pick<MetricStore, "write" | "writesColumns">;
+  readonly store: Appender;
   /** Whether fragments may have columns now. If so, the routes and the callbacks must handle them. Default false. */
   readonly allowsColumns?: (() => boolean) | undefined;
   /** Whether native histograms may be stored. While that is `pending`, senders are asked to retry. Default true. */

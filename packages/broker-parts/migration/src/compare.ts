@@ -2,7 +2,7 @@ import {
   type ColumnSlice,
   compareBits,
   FoldedSum,
-  type MetricStore,
+  type HostReader,
   type SeriesColumn,
   seriesKey,
 } from "@mon/store";
@@ -34,8 +34,8 @@ export interface Stretch {
  * @param settled - resolves when the writes that the source has already shown are no longer in flight to the target
  */
 export async function compare(
-  source: Pick<MetricStore, "read">,
-  target: Pick<MetricStore, "read">,
+  source: HostReader,
+  target: HostReader,
   { hostId, startMs, endMs }: Stretch,
   { signal, settled }: { readonly signal: AbortSignal; readonly settled: () => Promise<void> },
 ): Promise<Comparison> {

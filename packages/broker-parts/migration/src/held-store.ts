@@ -1,14 +1,14 @@
-import type { MetricStore } from "@mon/store";
+import type { CompleteStore } from "@mon/store";
 
 /** A reference-counted store. Once retired, it is closed when its last user has finished. */
 export class HeldStore {
-  readonly store: MetricStore;
+  readonly store: CompleteStore;
   #uses = 0;
   readonly #retired = new AbortController();
   #closing: Promise<void> | undefined;
   readonly #unused = Promise.withResolvers<void>();
 
-  constructor(store: MetricStore) {
+  constructor(store: CompleteStore) {
     this.store = store;
   }
 
@@ -18,7 +18,7 @@ export class HeldStore {
   }
 
   /** Runs work on the store, and keeps the store open until it has finished. */
-  async use<T>(work: (store: MetricStore) => Promise<T>): Promise<T> {
+  async use<T>(work: (store: CompleteStore) => Promise<T>): Promise<T> {
     this.#uses++;
     try {
       return await work(this.store);
@@ -30,7 +30,7 @@ export class HeldStore {
   /** Like {@link use}, for a stream. @param current - returns the store to use; called when the first item is requested */
   static async *stream<T>(
     current: () => HeldStore,
-    work: (store: MetricStore) => AsyncIterable<T>,
+    work: (store: CompleteStore) => AsyncIterable<T>,
   ): AsyncGenerator<T> {
     const held = current();
     held.#uses++;

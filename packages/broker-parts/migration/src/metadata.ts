@@ -1,4 +1,4 @@
-import type { HostEntry, MetricStore } from "@mon/store";
+import type { HostEntry, HostLister, MetadataAppender } from "@mon/store";
 import type { SwitchableStore } from "./switchable-store.ts";
 
 /** Hosts asked for at a time. */
@@ -10,7 +10,7 @@ const passesMax = 10;
 /** Copies the metadata of hosts to another store, where that lacks some or has other values. */
 export async function copyMetadata(
   source: MetadataSource,
-  target: Pick<MetricStore, "hosts" | "setMetadata">,
+  target: HostLister & MetadataAppender,
   signal: AbortSignal,
 ): Promise<void> {
   // A pass may overwrite a concurrent change with an older value, so passes repeat until one finds nothing to set.
@@ -26,7 +26,7 @@ type MetadataSource = Pick<SwitchableStore, "hosts" | "settled">;
 /** @returns how many hosts were set */
 async function copyOnce(
   source: MetadataSource,
-  target: Pick<MetricStore, "hosts" | "setMetadata">,
+  target: HostLister & MetadataAppender,
   signal: AbortSignal,
 ): Promise<number> {
   let count = 0;
@@ -48,7 +48,7 @@ async function copyOnce(
   }
 }
 
-async function knownOf(store: Pick<MetricStore, "hosts">, hostId: string): Promise<HostEntry | undefined> {
+async function knownOf(store: HostLister, hostId: string): Promise<HostEntry | undefined> {
   const [first] = await store.hosts({ prefix: hostId, limit: 1 });
   return first?.hostId === hostId ? first : undefined;
 }

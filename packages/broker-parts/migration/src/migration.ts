@@ -1,5 +1,5 @@
 import { Backoff, type Clock, monotonicNow, sleep, TokenBucket } from "@mon/base";
-import { blockMs, type Fragment, type MetricStore, type Partition, StoreError } from "@mon/store";
+import { blockMs, type CompleteStore, type Fragment, type Partition, StoreError } from "@mon/store";
 import { compare } from "./compare.ts";
 import { MigrationError } from "./errors.ts";
 import { copyMetadata } from "./metadata.ts";
@@ -14,7 +14,7 @@ export interface MigrationDeps {
   /** The store in use, which wraps the source until the switch. */
   readonly store: SwitchableStore;
   /** The store that the data moves to, open. The caller closes it when the migration ends without a switch. */
-  readonly target: MetricStore;
+  readonly target: CompleteStore;
   readonly journal: MigrationJournal;
   readonly clock: Clock;
   /** Returns a host's retention in milliseconds. Older data is not copied. */
@@ -196,11 +196,11 @@ export class Migration {
   /** If the target has lost data during the migration, copies it again. Such a loss must not be reported after the switch. */
   async #repairTarget(): Promise<void> {
     const { store, target } = this.#deps;
-    const all = await this.#retried(async () => (await target.lossRecords?.()) ?? []);
+    const all = await this.#retried(() => target.lossRecords());
     const losses = all.filter(({ range }) => range.endMs >= this.#record.startedAtMs);
     if (losses.length === 0) return;
     // This comes first, because a damaged part may still answer reads from a cache.
-    for (const { id } of losses) await this.#retried(async () => target.endLoss?.(id));
+    for (const { id } of losses) await this.#retried(() => target.endLoss(id));
     await this.#verifyAll();
     await this.#retried(() => copyMetadata(store, target, this.#end.signal));
   }

@@ -1,9 +1,9 @@
-import { blockStart, type Fragment, type MetricStore, type WriteFate } from "@mon/store";
+import { type Appender, blockStart, type Fragment, type MetadataAppender, type WriteFate } from "@mon/store";
 import { copyColumns, payloadBytesOf, writeFragments } from "@mon/store/internal";
 import { PartitionSet } from "./partition-set.ts";
 
 /** Where a mirror writes. */
-export type MirrorTarget = Pick<MetricStore, "write" | "setMetadata">;
+export type MirrorTarget = Appender & MetadataAppender;
 
 /** Bounds of a mirror. */
 export interface MirrorOptions {

@@ -1,10 +1,10 @@
 import type { Clock } from "@mon/base";
 import type {
+  CompleteStore,
   Deletion,
   Durability,
   Fragment,
   ImportReceipt,
-  MetricStore,
   Partition,
   StoreLimits,
   VerifyOptions,
@@ -32,7 +32,7 @@ export interface SwitchableStoreOptions {
  * after the switch only to the target. A write is always acknowledged by the current store alone. Failed writes to the target are
  * noted for a later copy.
  */
-export class SwitchableStore extends ForwardingStore implements MetricStore {
+export class SwitchableStore extends ForwardingStore implements CompleteStore {
   #held: HeldStore;
   readonly #clock: Clock;
   readonly #mirrorOptions: MirrorOptions;
@@ -47,7 +47,7 @@ export class SwitchableStore extends ForwardingStore implements MetricStore {
   /** Previous stores that still have readers. */
   readonly #retired = new Set<HeldStore>();
 
-  constructor(store: MetricStore, clock: Clock, options: SwitchableStoreOptions = {}) {
+  constructor(store: CompleteStore, clock: Clock, options: SwitchableStoreOptions = {}) {
     super();
     const { mirrorBytesMax = 33_554_432, notedMax = 100_000, holdMsMax = 2_000 } = options;
     this.#held = new HeldStore(store);
@@ -57,7 +57,7 @@ export class SwitchableStore extends ForwardingStore implements MetricStore {
   }
 
   /** The store that currently serves requests. */
-  get current(): MetricStore {
+  get current(): CompleteStore {
     return this.#held.store;
   }
 
@@ -132,11 +132,11 @@ export class SwitchableStore extends ForwardingStore implements MetricStore {
     return this.#deletes;
   }
 
-  protected use<T>(work: (store: MetricStore) => Promise<T>): Promise<T> {
+  protected use<T>(work: (store: CompleteStore) => Promise<T>): Promise<T> {
     return this.#held.use(work);
   }
 
-  protected stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T> {
+  protected stream<T>(work: (store: CompleteStore) => AsyncIterable<T>): AsyncGenerator<T> {
     return HeldStore.stream(() => this.#held, work);
   }
 
@@ -145,7 +145,7 @@ export class SwitchableStore extends ForwardingStore implements MetricStore {
     this.#limits = { ...this.#limits, ...limits };
   }
 
-  /** Verifies the current store, if it supports that. This may take hours, so a switch aborts it and starts over on the new store. */
+  /** Verifies the current store. This may take hours, so a switch aborts it and starts over on the new store. */
   override async verify(options: VerifyOptions = {}): Promise<VerifyResult> {
     const held = this.#held;
     const { retired } = held;
@@ -169,7 +169,7 @@ export class SwitchableStore extends ForwardingStore implements MetricStore {
    * @param target - an open store
    * @throws {MigrationError} MIGRATION_UNDER_WAY when there is a second store already
    */
-  mirrorTo(target: MetricStore): Mirror {
+  mirrorTo(target: CompleteStore): Mirror {
     if (this.#mirror !== undefined)
       throw new MigrationError("MIGRATION_UNDER_WAY", "the store has a mirror already");
     this.#mirror = new Mirror(target, this.#mirrorOptions);
@@ -196,7 +196,7 @@ export class SwitchableStore extends ForwardingStore implements MetricStore {
    * @returns false if the target lacks data or writes did not settle in time; the source then stays in use
    * @throws what `commit` throws
    */
-  async switchTo(target: MetricStore, commit: () => Promise<void>): Promise<boolean> {
+  async switchTo(target: CompleteStore, commit: () => Promise<void>): Promise<boolean> {
     const mirror = this.#mirror;
     if (mirror === undefined || this.#hold !== undefined) return false;
     this.#hold = Promise.withResolvers();
@@ -218,7 +218,7 @@ export class SwitchableStore extends ForwardingStore implements MetricStore {
     }
   }
 
-  async #change<T>(work: (store: MetricStore) => Promise<T>): Promise<T> {
+  async #change<T>(work: (store: CompleteStore) => Promise<T>): Promise<T> {
     while (this.#hold !== undefined) await this.#hold.promise;
     const done = this.#held.use(work);
     this.#changes.add(done);

@@ -1,4 +1,4 @@
-import type { MetricStore, Partition } from "@mon/store";
+import type { Partition, PartitionLister } from "@mon/store";
 import type { MigrationOrder, MigrationRecord } from "./record.ts";
 
 /** A time window, and the number of partitions that start in it. */
@@ -19,7 +19,7 @@ export class Windows {
   }
 
   /** Counts what a store has. O(partitions). */
-  static async of(store: Pick<MetricStore, "partitions">, windowMs: number): Promise<Windows> {
+  static async of(store: PartitionLister, windowMs: number): Promise<Windows> {
     const windows = new Windows(windowMs);
     for await (const { blockStartMs } of store.partitions()) {
       const startMs = windows.#startOf(blockStartMs);
@@ -46,7 +46,7 @@ export class Windows {
   }
 
   /** The partitions of one window, in order of time. */
-  async of(store: Pick<MetricStore, "partitions">, startMs: number): Promise<readonly Partition[]> {
+  async of(store: PartitionLister, startMs: number): Promise<readonly Partition[]> {
     const partitions: Partition[] = [];
     for await (const partition of store.partitions())
       if (this.#startOf(partition.blockStartMs) === startMs) partitions.push(partition);

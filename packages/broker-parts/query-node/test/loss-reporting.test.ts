@@ -1,4 +1,5 @@
-import { allTime } from "@mon/store";
+import { StoreSource } from "@mon/query";
+import { allTime, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
 import { reportingLosses } from "../src/queries/loss-reporting.ts";
 
@@ -7,14 +8,11 @@ it("a query warns once of a loss that each broker of a shared Redis has describe
     (second) =>
       `redis at 127.0.0.1:1 came back with an older copy of its data: samples from 2026-01-01T00:00:00.000Z to 2026-01-01T00:00:0${second}.000Z may be missing`,
   );
-  const unused = (): void => {};
-  const source = {
-    view: () => ({ missing: new Set(reasons), latest: unused, hosts: unused, hostsPage: unused }),
-  };
-  const view = reportingLosses(source as never, {
+  const source = { view: () => ({ ...new StoreSource(new MemoryStore()).view(), missing: new Set(reasons) }) };
+  const view = reportingLosses(source, {
     ofData: [{ id: "a" } as never],
     reasonsIn: () => reasons,
   }).view();
-  view.noteLosses!(allTime);
+  view.noteLosses(allTime);
   expect([...view.missing]).toEqual([reasons[1]]);
 });

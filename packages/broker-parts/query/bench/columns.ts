@@ -1,10 +1,9 @@
-import type { ColumnSlice, HostSeries } from "@mon/store";
-import type { SampleSource } from "../src/index.ts";
+import { type ColumnSlice, type HostSeries, type Querier, selectByHost } from "@mon/store";
 
 const hourMs = 3_600_000;
 
 /** A source of one host whose series have a sample every second, all columns made beforehand. */
-export function createSource(series: number, hours: number): SampleSource & { columns: Float64Array[] } {
+export function createSource(series: number, hours: number): Querier & { columns: Float64Array[] } {
   const all = Array.from({ length: series }, (_, index) => ({
     name: "disk_bytes_total",
     labels: [{ name: "device", value: `sd${index}` }],
@@ -22,7 +21,7 @@ export function createSource(series: number, hours: number): SampleSource & { co
     }));
     return { startMs, endMs: startMs + hourMs - 1, columns, conflicts: 0, missing: [] };
   });
-  return {
+  const source = {
     columns: slices.flatMap((slice) => slice.columns.map((column) => column.values)),
     async *series(): AsyncGenerator<HostSeries> {
       yield { hostId: "web-1", series: all };
@@ -31,4 +30,5 @@ export function createSource(series: number, hours: number): SampleSource & { co
       yield* slices;
     },
   };
+  return { ...source, select: (selector) => selectByHost(source, selector) };
 }

@@ -18,7 +18,6 @@ export {
   type LatestPage,
   type LatestQueryOptions,
   type LatestRequest,
-  type LatestSource,
   pageSizeMax,
   queryLatest,
 } from "./latest-query.ts";
@@ -27,10 +26,10 @@ export {
   listMetrics,
   type MetricList,
   type MetricListRequest,
-  type MetricSource,
   metricsMax,
 } from "./metric-list.ts";
 export {
+  BaseView,
   type HostsPage,
   type OpenedShare,
   type QuerySource,
@@ -38,7 +37,6 @@ export {
   StoreSource,
 } from "./query-view.ts";
 export type { RangeRequest } from "./range-plan.ts";
-export type { SampleSource } from "./range-query.ts";
 export { type QuerySummary, queryRange, type RangeQueryOptions } from "./range-query.ts";
 export type { Selection } from "./selection.ts";
 export type { SeriesSlice } from "./series-buffer.ts";

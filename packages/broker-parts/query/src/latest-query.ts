@@ -1,10 +1,7 @@
-import type { CompiledMatchers, HostLatest, LatestSample, Matcher, MetricStore } from "@mon/store";
+import type { CompiledMatchers, HostLatest, Inventory, LatestSample, Matcher } from "@mon/store";
 import { invalidField } from "./errors.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
 import { type QueryControl, YieldBudget } from "./yield-budget.ts";
-
-/** Where last values come from: what a latest query needs of a store. */
-export type LatestSource = Pick<MetricStore, "hosts" | "latest">;
 
 /** Requests the latest values of hosts. */
 export interface LatestRequest extends Selection {
@@ -57,7 +54,7 @@ const streamedPageSize = 2_000;
  * @throws {QueryError} QUERY_INVALID, QUERY_CANCELLED; errors of the store pass through
  */
 export async function queryLatest(
-  store: LatestSource,
+  store: Inventory,
   request: LatestRequest,
   options: LatestQueryOptions = {},
 ): Promise<LatestPage> {
@@ -94,7 +91,7 @@ export async function queryLatest(
  * @param request - `hostIds` must be sorted. Values before `sinceMs` may be omitted
  */
 export async function* streamLatest(
-  store: LatestSource,
+  store: Inventory,
   request: {
     readonly hostIds?: readonly string[];
     readonly matchers: readonly Matcher[];
@@ -128,7 +125,7 @@ interface Lookup {
 
 /** Reads the matching last values of hosts. Each result has the hosts of one look-up, and the last id that it covers. */
 async function* lookUp(
-  store: LatestSource,
+  store: Inventory,
   hostIds: readonly string[],
   { compiled, sinceMs, budget, roomLeft }: Lookup,
 ): AsyncGenerator<{ readonly found: readonly HostLatest[]; readonly lastId: string }> {
@@ -162,7 +159,7 @@ async function* lookUp(
 
 /** Returns the hosts of a page in order of id, and the cursor if more follow. */
 async function hostsOfPage(
-  store: LatestSource,
+  store: Inventory,
   { hostIds, pageSize = 1_000, after, seenSinceMs }: LatestRequest,
   matchers: readonly Matcher[],
 ): Promise<{ hostIds: readonly string[]; next?: string }> {

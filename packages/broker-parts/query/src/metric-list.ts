@@ -1,11 +1,8 @@
-import type { MetricEntry, MetricStore, SeriesSelector } from "@mon/store";
+import type { Inventory, MetricEntry, SeriesSelector } from "@mon/store";
 import { checksumPart, partLabel } from "@mon/store/internal";
 import { invalidField } from "./errors.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
 import { type QueryControl, YieldBudget } from "./yield-budget.ts";
-
-/** Where metrics come from: what listing them needs of a store. */
-export type MetricSource = Pick<MetricStore, "metrics">;
 
 /** Which metrics to list. */
 export interface MetricListRequest extends Selection {
@@ -33,7 +30,7 @@ export const metricsMax = 10_000;
  * @throws {QueryError} QUERY_INVALID, QUERY_CANCELLED; errors of the store pass through
  */
 export async function listMetrics(
-  store: MetricSource,
+  store: Inventory,
   request: MetricListRequest = {},
   control: Pick<QueryControl, "signal"> = {},
 ): Promise<MetricList> {
@@ -58,10 +55,7 @@ export async function listMetrics(
 }
 
 /** Lists metrics with one series for each native histogram. The store is asked twice only if it has some. */
-async function wholeMetricsOf(
-  store: MetricSource,
-  selector: SeriesSelector,
-): Promise<readonly ListedMetric[]> {
+async function wholeMetricsOf(store: Inventory, selector: SeriesSelector): Promise<readonly ListedMetric[]> {
   const stored = await store.metrics(selector);
   if (!stored.some(({ labelNames }) => labelNames.includes(partLabel))) return stored;
   const matchers = [

@@ -1,12 +1,4 @@
-import {
-  type HostRuns,
-  type MetricStore,
-  type SeriesRun,
-  samplesIn,
-  selectByHost,
-  selectSamples,
-  usefulReduction,
-} from "@mon/store";
+import { type HostRuns, type Querier, type SeriesRun, samplesIn, usefulReduction } from "@mon/store";
 import { isHistogramPart } from "@mon/store/internal";
 import { QueryError } from "./errors.ts";
 import { type QueryLimits, resolveQueryLimits } from "./limits.ts";
@@ -15,17 +7,8 @@ import type { SeriesSlice } from "./series-buffer.ts";
 import { SeriesPass } from "./series-pass.ts";
 import { type QueryControl, YieldBudget } from "./yield-budget.ts";
 
-/** Where samples come from: what a range query needs of a store. */
-export type SampleSource = Pick<MetricStore, "series" | "read" | "select" | "selectsFlags">;
-
 /** Control and limits of a range query. */
-export interface RangeQueryOptions extends QueryControl, Partial<QueryLimits> {
-  /**
-   * Whether the store's own `select` is used, as a broker does. That is several times faster than `selectByHost`, but a stepped query
-   * may then count no conflicts. Default false.
-   */
-  readonly selects?: boolean;
-}
+export type RangeQueryOptions = QueryControl & Partial<QueryLimits>;
 
 /** How complete a result is, and how much was read for it. */
 export interface QuerySummary {
@@ -71,18 +54,16 @@ const missingMax = 100;
  * @throws {RangeError} at once, for an option out of range
  */
 export function queryRange(
-  store: SampleSource,
+  store: Querier,
   request: RangeRequest,
   options: RangeQueryOptions = {},
 ): AsyncGenerator<SeriesSlice[], QuerySummary, void> {
   const limits = resolveQueryLimits(options);
-  return new RangeQuery(store, planRange(request, limits), limits, new YieldBudget(options)).run(
-    options.selects,
-  );
+  return new RangeQuery(store, planRange(request, limits), limits, new YieldBudget(options)).run();
 }
 
 class RangeQuery {
-  readonly #store: SampleSource;
+  readonly #store: Querier;
   readonly #plan: RangePlan;
   readonly #limits: QueryLimits;
   readonly #budget: YieldBudget;
@@ -92,18 +73,18 @@ class RangeQuery {
   #ageMs = 0;
   readonly #missing = new Set<string>();
 
-  constructor(store: SampleSource, plan: RangePlan, limits: QueryLimits, budget: YieldBudget) {
+  constructor(store: Querier, plan: RangePlan, limits: QueryLimits, budget: YieldBudget) {
     this.#store = store;
     this.#plan = plan;
     this.#limits = limits;
     this.#budget = budget;
   }
 
-  async *run(selects = false): AsyncGenerator<SeriesSlice[], QuerySummary, void> {
+  async *run(): AsyncGenerator<SeriesSlice[], QuerySummary, void> {
     try {
       this.#budget.assertNotCancelled();
       let pass: SeriesPass | undefined;
-      for await (const result of this.#select(selects)) {
+      for await (const result of this.#select()) {
         pass ??= new SeriesPass(result.hostId, this.#plan.createEvaluator);
         yield* this.#add(result, pass);
         if (result.continues) continue;
@@ -117,10 +98,10 @@ class RangeQuery {
     return this.#summary();
   }
 
-  #select(selects: boolean): AsyncIterable<HostRuns> {
+  #select(): AsyncIterable<HostRuns> {
     const { selector, reduction, ageMsMax } = this.#plan;
     const { signal } = this.#budget;
-    return (selects ? selectSamples : selectByHost)(this.#store, {
+    return this.#store.select({
       ...selector,
       ...(reduction === undefined ? { withFlags: true } : { reduction: usefulReduction(reduction) }),
       ageMsMax,

@@ -1,10 +1,5 @@
-import type {
-  QuerySummary,
-  RangeQueryOptions,
-  RangeRequest,
-  SampleSource,
-  SeriesSlice,
-} from "../src/index.ts";
+import type { Querier } from "@mon/store";
+import type { QuerySummary, RangeQueryOptions, RangeRequest, SeriesSlice } from "../src/index.ts";
 import { queryRange } from "../src/index.ts";
 import { keyOf } from "./sliced-source.ts";
 
@@ -16,7 +11,7 @@ export interface Answer {
 }
 
 export async function answerOf(
-  source: SampleSource,
+  source: Querier,
   request: RangeRequest,
   options?: RangeQueryOptions,
 ): Promise<Answer> {

@@ -1,6 +1,16 @@
-import { fragmentFromSamples, MemoryStore, type Series, type SeriesColumn, StoreError } from "@mon/store";
+import {
+  fragmentFromSamples,
+  type HostReader,
+  MemoryStore,
+  type Querier,
+  type Series,
+  type SeriesColumn,
+  type SeriesLister,
+  StoreError,
+  selectByHost,
+} from "@mon/store";
 import { describe, expect, it, vi } from "vitest";
-import { queryRange, type SampleSource } from "../src/index.ts";
+import { queryRange } from "../src/index.ts";
 import { answerOf } from "./answer.ts";
 import { SlicedSource, type StoredSeries, stale, valuesOf } from "./sliced-source.ts";
 
@@ -14,6 +24,11 @@ function stored(hostId: string, name: string, samples: number, labels: Series["l
 }
 
 const range = { startMs: 0, endMs: 999, stepMs: 0 };
+
+/** Completes a source that reads host by host. */
+function querierOf(source: SeriesLister & HostReader): Querier {
+  return { series: source.series, select: (selector) => selectByHost(source, selector) };
+}
 
 describe("a request", () => {
   const source = new SlicedSource([]);
@@ -241,7 +256,7 @@ describe("a query under way", () => {
   it("frees the memory of a slice once it has evaluated all of its columns", async () => {
     const buffers: ArrayBuffer[] = [];
     const names = ["a", "b"];
-    const source: SampleSource = {
+    const source = querierOf({
       async *series() {
         yield { hostId: "h", series: names.map((name) => ({ name, labels: [], kind: 1 })) };
       },
@@ -261,7 +276,7 @@ describe("a query under way", () => {
           yield { startMs, endMs, columns, conflicts: 0, missing: [] };
         }
       },
-    };
+    });
     const request = { startMs: 0, endMs: 40, stepMs: 20, aggregation: "sum" as const };
     const { points } = await answerOf(source, request);
     // The first window has one sample, the second one of the second slice besides those of the first.
@@ -282,7 +297,7 @@ describe("a query under way", () => {
 
   it("passes the allowed age to the store, and returns the age of the oldest data", async () => {
     const asked: unknown[] = [];
-    const source: SampleSource = {
+    const source = querierOf({
       async *series() {
         yield { hostId: "h", series: [{ name: "a", labels: [], kind: 1 }] };
       },
@@ -291,7 +306,7 @@ describe("a query under way", () => {
         for (const ageMs of [1_000, 3_000, 2_000])
           yield { startMs, endMs, columns: [], conflicts: 0, missing: [], ageMs };
       },
-    };
+    });
     const old = await answerOf(source, { ...range, ageMsMax: 5_000 });
     expect(old.summary.ageMs).toBe(3_000);
     await answerOf(source, range);

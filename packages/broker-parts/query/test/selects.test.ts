@@ -1,21 +1,19 @@
-import { fragmentFromSamples, MemoryStore, type MetricStore, selectByHost } from "@mon/store";
+import { fragmentFromSamples, MemoryStore, type Querier, selectByHost } from "@mon/store";
 import { expect, it } from "vitest";
 import { aggregations } from "../src/index.ts";
 import { answerOf } from "./answer.ts";
 import { SlicedSource } from "./sliced-source.ts";
 
 class SelectingStore extends MemoryStore {
-  selectsFlags = true;
   readonly selected: unknown[] = [];
-  readonly select: NonNullable<MetricStore["select"]> = (wanted) => {
+  override readonly select: Querier["select"] = (wanted) => {
     this.selected.push(wanted);
     return selectByHost(this, { ...wanted, openSeriesMax: undefined });
   };
 }
 
 /** Hosts with two series, but for `c`, which has four. */
-async function storeOfHosts(): Promise<SelectingStore> {
-  const store = new SelectingStore();
+async function storeOfHosts<Store extends MemoryStore>(store: Store): Promise<Store> {
   await store.open();
   for (const [hostId, names] of Object.entries({ a: "xy", b: "xy", c: "wxyz", d: "xy" })) {
     const samplesAt = (i: number) =>
@@ -32,10 +30,12 @@ const request = { startMs: 120_000, endMs: 600_000, stepMs: 120_000 };
 it.each([undefined, ...aggregations])(
   "selects all hosts at once, with the same answer: %s",
   async (aggregation) => {
-    const store = await storeOfHosts();
+    const store = await storeOfHosts(new SelectingStore());
     const wanted = { ...request, ...(aggregation && { aggregation }) };
-    const { points, summary } = await answerOf(store, wanted, { seriesPerPass: 3 });
-    expect(await answerOf(store, wanted, { seriesPerPass: 3, selects: true })).toMatchObject({
+    const { points, summary } = await answerOf(await storeOfHosts(new MemoryStore()), wanted, {
+      seriesPerPass: 3,
+    });
+    expect(await answerOf(store, wanted, { seriesPerPass: 3 })).toMatchObject({
       points,
       summary,
     });
@@ -52,16 +52,9 @@ it.each([
     { splitsHosts: true, openSeriesMax: 100_000 },
   ],
 ])("selects %s", async (_, other, selector) => {
-  const store = await storeOfHosts();
-  const { summary } = await answerOf(store, { ...request, ...other }, { selects: true });
+  const store = await storeOfHosts(new SelectingStore());
+  const { summary } = await answerOf(store, { ...request, ...other });
   expect([summary.series, store.selected]).toMatchObject([10, [selector]]);
-});
-
-it("reads raw samples host by host from a store whose select has no flags", async () => {
-  const store = await storeOfHosts();
-  store.selectsFlags = false;
-  const { summary } = await answerOf(store, { ...request, stepMs: 0 }, { selects: true });
-  expect([summary.series, store.selected]).toEqual([10, []]);
 });
 
 it("evaluates a run of more samples than it adds at once", async () => {

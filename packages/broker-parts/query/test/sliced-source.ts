@@ -1,13 +1,16 @@
 import {
   type ColumnSlice,
   compileMatchers,
+  type HostRuns,
   type HostSeries,
+  type Querier,
   type ReadRequest,
+  type SampleSelector,
   type Series,
   type SeriesSelector,
+  selectByHost,
   seriesKey,
 } from "@mon/store";
-import type { SampleSource } from "../src/index.ts";
 
 /** A series of a host with its samples as columns. */
 export interface StoredSeries {
@@ -19,7 +22,7 @@ export interface StoredSeries {
 }
 
 /** A source that cuts its answers at given instants, so that windows and look-back span slices. */
-export class SlicedSource implements SampleSource {
+export class SlicedSource implements Querier {
   /** Reads that were begun and not ended. */
   openReads = 0;
   reads: ReadRequest[] = [];
@@ -42,6 +45,10 @@ export class SlicedSource implements SampleSource {
       const series = byHost.get(hostId)!.map((one) => one.series);
       yield { hostId, series: series.filter(conditions.matchesSeries) };
     }
+  }
+
+  select(selector: SampleSelector): AsyncIterable<HostRuns> {
+    return selectByHost(this, selector);
   }
 
   async *read(request: ReadRequest): AsyncIterable<ColumnSlice> {

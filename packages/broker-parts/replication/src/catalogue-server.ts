@@ -2,9 +2,11 @@ import {
   compileMatchers,
   type HostLatest,
   type HostSeries,
-  type MetricStore,
+  type Inventory,
+  type QueryShortcuts,
   type Series,
   type SeriesTarget,
+  type StatsReporter,
 } from "@mon/store";
 import type {
   CataloguePeer,
@@ -17,7 +19,7 @@ import type { PeerReply } from "./peer.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 
 export interface CatalogueServerDeps {
-  readonly store: Pick<MetricStore, "series" | "targets" | "labelValues" | "latest" | "hosts" | "stats">;
+  readonly store: Inventory & QueryShortcuts & StatsReporter;
   /** Checks the epoch of each request. */
   readonly server: ReplicaServer;
 }
@@ -38,9 +40,9 @@ export class CatalogueServer implements CataloguePeer {
   }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
     const { server, store } = this.#deps;
     return server.answer(epoch, async () => {
-      const values = label === undefined ? undefined : await store.labelValues?.(label, selector);
+      const values = label === undefined ? undefined : await store.labelValues(label, selector);
       if (values !== undefined) return valuesAsSeries(label!, values);
-      const targets = acceptsTargets === true ? await store.targets?.(selector) : undefined;
+      const targets = acceptsTargets === true ? await store.targets(selector) : undefined;
       return targets === undefined ? store.series(selector) : targetsAsSeries(targets);
     });
   }

@@ -88,7 +88,7 @@ export class Coordinator {
    * Writes fragments. The failure of a fragment is reported in its result, and never rejects the promise.
    *
    * @param fragments - must not change until `timeoutMs` after this has resolved: they may still be on their way to slow peers
-   * @returns one result for each fragment, in order, as from `MetricStore.write`; `copies` counts the copies confirmed so far
+   * @returns one result for each fragment, in order, as from `Appender.write`; `copies` counts the copies confirmed so far
    */
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     const results: WriteFate[] = [];

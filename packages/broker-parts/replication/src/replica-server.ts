@@ -159,7 +159,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     // A local reader's requests to the other members are sent during this turn, and so do not wait for its own first batch.
     await this.#nextQueryTurn(selector.signal);
     const refusal = await this.#refusal(epoch, true);
-    if (refusal !== undefined || store.select === undefined || (selector.withFlags && !store.selectsFlags)) {
+    if (refusal !== undefined) {
       yield refusal ?? this.#ok(undefined);
       return;
     }

@@ -1,4 +1,11 @@
-import { type MetricStore, type Partition, StoreError, type TimeRange } from "@mon/store";
+import {
+  type Appender,
+  type HostReader,
+  type Partition,
+  type Querier,
+  StoreError,
+  type TimeRange,
+} from "@mon/store";
 import type { DamagedPart, Piece, PieceName } from "@mon/store/driver";
 import type { ChecksumRequest } from "@mon/store/internal";
 
@@ -10,8 +17,7 @@ export interface Removal {
 }
 
 /** The operations that replication needs from a broker's local store. */
-export interface ReplicaStore
-  extends Pick<MetricStore, "write" | "writesColumns" | "read" | "select" | "selectsFlags"> {
+export interface ReplicaStore extends Appender, Querier, HostReader {
   /** Lists the partitions that have data, in the order of `comparePartitions`, starting after `after` if it is given. */
   partitions(after?: Partition): AsyncIterable<Partition>;
   /**

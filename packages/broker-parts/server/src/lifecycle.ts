@@ -1,4 +1,4 @@
-import type { MetricStore } from "@mon/store";
+import type { StatsReporter } from "@mon/store";
 import type { AlertFacts, HealthFacts } from "./health/facts.ts";
 import { type Finding, findingText, isAboutHosts } from "./health/finding.ts";
 import { findingsFrom } from "./health/findings.ts";
@@ -41,7 +41,7 @@ const noOtherFacts: OtherFacts = {
  * a problem, and is not ready if it refuses reports or is impaired.
  */
 export class Lifecycle {
-  readonly #store: Pick<MetricStore, "stats">;
+  readonly #store: StatsReporter;
   readonly #otherFacts: () => OtherFacts;
   readonly #waitsFor: () => string | undefined;
   readonly #draining = new AbortController();
@@ -49,7 +49,7 @@ export class Lifecycle {
 
   /** @param waitsFor - returns why a starting broker has not joined its cluster yet */
   constructor(
-    store: Pick<MetricStore, "stats">,
+    store: StatsReporter,
     otherFacts: () => OtherFacts = () => noOtherFacts,
     waitsFor: () => string | undefined = () => undefined,
   ) {

@@ -77,7 +77,7 @@ describe("the reader of exports", () => {
   it("skips the time in which a store says that the hosts have no samples", async () => {
     const timestampsMs = [nowMs - 9_000_000, nowMs - 3_000_000];
     const store = await storeWith(timestampsMs.map((atMs) => ["a", atMs, [sample("x", {}, 1)]]));
-    const select = vi.fn<NonNullable<QueryView["select"]>>((selector) => selectSamples(store, selector));
+    const select = vi.fn<QueryView["select"]>((selector) => selectSamples(store, selector));
     const view: QueryView = {
       ...new StoreSource(store).view(),
       select,
@@ -166,6 +166,7 @@ describe("/api/v1/export", () => {
     const series = { name: "x", labels: [], kind: 0 } as const;
     const timestampsMs = Float64Array.from({ length: 500_000 }, (_, i) => nowMs + i);
     const view = {
+      ...new StoreSource(new MemoryStore()).view(),
       missing: new Set<string>(),
       async *series() {
         yield { hostId: "h", series: [series] };
@@ -185,7 +186,7 @@ describe("/api/v1/export", () => {
           state.isOpen = false;
         }
       },
-    } as Partial<QueryView> as QueryView;
+    };
     return {
       state,
       source: { view: () => view },

@@ -1,5 +1,5 @@
 import { UsageOrder } from "@mon/proto";
-import { fragmentFromSamples, type HostUsage, MemoryStore, selectUsage } from "@mon/store";
+import { fragmentFromSamples, type HostUsage, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { UsageReport } from "../src/usage/usage-report.ts";
@@ -11,7 +11,7 @@ async function usageOf(seconds: readonly number[]): Promise<HostUsage[]> {
   await store.open();
   const samples = [{ name: "up", value: 1 }];
   await store.write(seconds.map((at) => fragmentFromSamples("web-1", hourStartMs + at * 1_000, samples)));
-  return await collect(selectUsage(store, { atMs: hourStartMs + 10_000 }));
+  return await collect(store.usage({ atMs: hourStartMs + 10_000 }));
 }
 
 it("measures a host's rate while the owner of the new hour has only one of its reports", async () => {

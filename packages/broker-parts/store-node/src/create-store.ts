@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import type { BrokerConfig } from "@mon/config";
 import { formatVersion, LevelStore, type LevelStoreDeps } from "@mon/level-store";
 import { makeDataDirectory } from "@mon/runtime";
-import { MemoryStore, type MetricStore } from "@mon/store";
+import { type CompleteStore, MemoryStore } from "@mon/store";
 import { GracePeriod, type RecordedStore } from "./grace/grace-period.ts";
 import { noRecordStorage, recordFile } from "./grace/record-storage.ts";
 import { hostBytesMax } from "./host-memory.ts";
@@ -13,7 +13,7 @@ import { limitsOf } from "./series-limits.ts";
 
 /** A broker's store, and the objects that belong to it. */
 export interface CreatedStore {
-  readonly store: MetricStore;
+  readonly store: CompleteStore;
   /** The same store, if it is a local one that a cluster can replicate. */
   readonly ownStore?: LevelStore;
   /** The Redis-specific part, if the store is in Redis. */

@@ -11,12 +11,11 @@ import {
   SwitchableStore,
 } from "@mon/migration";
 import type { Logger } from "@mon/runtime";
-import { type MetricStore, type Partition, StoreError } from "@mon/store";
+import { type Appender, type Partition, StoreError } from "@mon/store";
 import type { CreatedStore } from "./create-store.ts";
 import { MigrationFile, type NotedMigration } from "./migration-file.ts";
 import { configPhraseOf, configTextOf, configWithStore } from "./migration-target.ts";
 import { ReconnectingStore } from "./reconnecting-store.ts";
-import type { KeptStore } from "./upkeep.ts";
 
 /** What migrations work with. */
 export interface MigrationsDeps {
@@ -40,7 +39,7 @@ export interface MigrationsUse {
   /** Records a partition that the source cannot read in full. */
   readonly onDamage?: ((partition: Partition, reason: string) => Promise<void>) | undefined;
   /** Redirects reports to another store. Resolves when no write to the previous one is in flight. */
-  readonly writeTo: (store: Pick<MetricStore, "write">) => Promise<void>;
+  readonly writeTo: (store: Appender) => Promise<void>;
   /** The time from which the age of data is measured, if it differs from the clock's. */
   readonly knownNow?: (() => number) | undefined;
 }
@@ -165,18 +164,6 @@ export class Migrations {
   /** The store in use. */
   get created(): CreatedStore {
     return this.#created;
-  }
-
-  /** The store as upkeep uses it. It stays valid after a switch. */
-  get kept(): KeptStore {
-    const nothing = { beforeMs: 0, hostsRemoved: 0, seriesRemoved: 0 };
-    return {
-      pack: (closedBeforeMs) => this.store.pack(closedBeforeMs),
-      verify: (options) => this.store.verify(options),
-      // Redis expires old data by itself.
-      trim: async (beforeMs) =>
-        this.#created.redis === undefined ? await this.store.trim(beforeMs) : nothing,
-    };
   }
 
   /** Human-readable warnings that need an operator's attention. */

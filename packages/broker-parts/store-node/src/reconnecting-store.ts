@@ -2,22 +2,24 @@ import { backoffMs } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import {
   type ChangeLog,
+  type CompleteStore,
   type Durability,
   type Fragment,
   type ImportReceipt,
   type Loss,
-  type MetricStore,
   type PackResult,
   type Partition,
   StoreError,
   type StoreLimits,
   type StoreStats,
+  type VerifyOptions,
+  type VerifyResult,
   type WriteFate,
 } from "@mon/store";
 import { ForwardingStore } from "@mon/store/internal";
 
 /** The dependencies of a {@link ReconnectingStore}. */
-export interface LateStoreDeps<S extends MetricStore> {
+export interface ReconnectingStoreDeps<S extends CompleteStore> {
   /** The `kind` and `durability` of the wrapped store, which are needed before it exists. */
   readonly kind: string;
   readonly durability: Durability;
@@ -46,10 +48,10 @@ const retryDelayMsMax = 10_000;
  * Wraps a remote store that may be unreachable when the broker starts, and keeps trying to open it. Until then, writes get a
  * retryable refusal, and reads fail with `STORE_UNAVAILABLE`.
  */
-export class ReconnectingStore<S extends MetricStore> extends ForwardingStore implements MetricStore {
+export class ReconnectingStore<S extends CompleteStore> extends ForwardingStore implements CompleteStore {
   readonly kind: string;
   readonly durability: Durability;
-  readonly #deps: LateStoreDeps<S>;
+  readonly #deps: ReconnectingStoreDeps<S>;
   readonly #closed = new AbortController();
   #store: S | undefined;
   #limits: StoreLimits = {};
@@ -57,7 +59,7 @@ export class ReconnectingStore<S extends MetricStore> extends ForwardingStore im
   #firstAttempt: Promise<boolean> | undefined;
   #opening: Promise<void> = Promise.resolve();
 
-  constructor(deps: LateStoreDeps<S>) {
+  constructor(deps: ReconnectingStoreDeps<S>) {
     super();
     this.#deps = deps;
     this.kind = deps.kind;
@@ -154,16 +156,16 @@ export class ReconnectingStore<S extends MetricStore> extends ForwardingStore im
     return this.#store;
   }
 
-  protected async use<T>(work: (store: MetricStore) => Promise<T>): Promise<T> {
+  protected async use<T>(work: (store: CompleteStore) => Promise<T>): Promise<T> {
     return work(this.#opened());
   }
 
-  protected async *stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T> {
+  protected async *stream<T>(work: (store: CompleteStore) => AsyncIterable<T>): AsyncGenerator<T> {
     yield* work(this.#opened());
   }
 
   override async askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined> {
-    return this.#store?.askChanges?.(signal);
+    return this.#store?.askChanges(signal);
   }
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
@@ -186,7 +188,11 @@ export class ReconnectingStore<S extends MetricStore> extends ForwardingStore im
   }
 
   override async lossRecords(): Promise<readonly Loss[]> {
-    return (await this.#store?.lossRecords?.()) ?? [];
+    return (await this.#store?.lossRecords()) ?? [];
+  }
+
+  override async verify(options?: VerifyOptions): Promise<VerifyResult> {
+    return (await this.#store?.verify(options)) ?? { bytes: 0, damage: [] };
   }
 
   override async stats(): Promise<StoreStats> {

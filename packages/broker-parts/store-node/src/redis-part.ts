@@ -12,7 +12,6 @@ import { redisLocation, redisServersOptions, redisWritePolicy } from "./redis-op
 import { longestRetentionMs, Retention } from "./retention.ts";
 import { limitsOf } from "./series-limits.ts";
 import { StoreIdFile } from "./store-id-file.ts";
-import type { KeptStore } from "./upkeep.ts";
 
 /** A store in Redis, of either layout. */
 export type AnyRedisStore = RedisStore | PlainRedisStore;
@@ -173,11 +172,6 @@ export class RedisPart {
     const aheadMs = -(this.store.current?.servers?.clockSkewMs ?? 0);
     if (Math.abs(aheadMs) <= defaultFailureDetectorOptions.skewMsMax) return undefined;
     return `this clock is ${Math.round(aheadMs / 1_000)} s from the store's`;
-  }
-
-  /** The store as upkeep uses it. It has no `trim`, because Redis expires data and cleaning removes the rest. */
-  get kept(): KeptStore {
-    return { pack: (closedBeforeMs) => this.store.pack(closedBeforeMs) };
   }
 
   /**

@@ -1,11 +1,11 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { pause } from "@mon/runtime";
-import { type Deletion, type MetricStore, StoreError } from "@mon/store";
+import { type Deleter, type Deletion, type Maintenance, type StatsReporter, StoreError } from "@mon/store";
 import type { RemovalLog } from "./backups/removal-log.ts";
 import type { QueueDrain } from "./queue/queue-drain.ts";
 
 export interface StoreDeletesDeps {
-  readonly store: MetricStore;
+  readonly store: Deleter & Maintenance & StatsReporter;
   readonly queue: Pick<QueueDrain, "holdsOlderThan">;
   readonly removals: RemovalLog;
   /** Whether a migration is running, or is waiting to resume. */
@@ -48,11 +48,9 @@ export class StoreDeletes {
   /** Deletes samples, also those that wait in the queue. @throws as {@link prepare} */
   async delete(deletion: Deletion): Promise<void> {
     const { store, contentChanged } = this.#deps;
-    if (store.deleteSamples === undefined)
-      throw new ConnectError(`a store of the kind ${store.kind} cannot delete samples`, Code.Unimplemented);
     await this.#awaitQueue();
     this.#assertNotMoving();
-    await this.record(deletion, () => store.deleteSamples!(deletion).finally(contentChanged));
+    await this.record(deletion, () => store.deleteSamples(deletion).finally(contentChanged));
   }
 
   /** Runs a delete, and records it for later backups. Replication uses this for the deletes that it applies itself. */

@@ -9,9 +9,10 @@ import type { BrokerIdentity } from "@mon/rpc";
 import type { MemberGate } from "@mon/rpc/internal";
 import { type Logger, Recurring } from "@mon/runtime";
 import {
+  type Appender,
   blockMs,
+  type CompleteStore,
   type Fragment,
-  type MetricStore,
   type Partition,
   type StoreStats,
   type WriteFate,
@@ -61,7 +62,7 @@ export interface StoreNodeDeps {
   /** Lets scheduled backups follow the ring and the other members. */
   readonly backupCluster?: BackupCluster | undefined;
   /** Redirects reports to another store. Resolves when no write to the previous one is in flight. */
-  readonly writeTo: (store: Pick<MetricStore, "write">) => Promise<void>;
+  readonly writeTo: (store: Appender) => Promise<void>;
   /** Stores reports that were queued. */
   readonly take: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
   /** Whether the broker takes no reports now. */
@@ -193,7 +194,8 @@ export class StoreNode {
       knownNow: () => clock.now(),
     });
     this.#upkeep = new Upkeep({
-      store: migrations?.kept ?? created.redis?.kept ?? created.store,
+      store: this.store,
+      expiresData: () => this.redis !== undefined,
       retentionMs: () => this.retention.longestMs,
       now: () => clock.now(),
       mayDelete,
@@ -237,7 +239,7 @@ export class StoreNode {
   }
 
   /** The store. This object stays the same across migrations. */
-  get store(): MetricStore {
+  get store(): CompleteStore {
     return this.#deps.migrations?.store ?? this.#deps.created.store;
   }
 

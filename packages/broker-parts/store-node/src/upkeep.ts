@@ -1,5 +1,5 @@
 import type { Logger } from "@mon/runtime";
-import type { MetricStore, VerifyOptions, VerifyResult } from "@mon/store";
+import type { Maintenance, VerifyOptions, VerifyResult } from "@mon/store";
 
 /** How often closed blocks are packed, in milliseconds. */
 const packIntervalMs = 60_000;
@@ -18,12 +18,11 @@ const verifyIntervalMs = 86_400_000;
 /** How long after its end a block counts as closed, in milliseconds. Most late reports have arrived by then. */
 const closingMs = 600_000;
 
-/** What upkeep asks of a store. One without `trim` removes what is past retention by itself. */
-export type KeptStore = Pick<MetricStore, "pack" | "verify"> & Partial<Pick<MetricStore, "trim">>;
-
 /** What the upkeep of a store needs. */
 export interface UpkeepDeps {
-  readonly store: KeptStore;
+  readonly store: Maintenance;
+  /** Whether the store removes expired data by itself, and so is not trimmed. */
+  readonly expiresData: () => boolean;
   /** Returns the longest retention of any series. */
   readonly retentionMs: () => number;
   readonly now: () => number;
@@ -56,14 +55,12 @@ export class Upkeep {
   }
 
   start(): void {
-    this.#timers = [setInterval(() => this.#beginPack(), packIntervalMs).unref()];
-    if (this.#deps.store.trim !== undefined) {
-      this.#timers.push(
-        setTimeout(() => this.trimNow(), trimDelayMs).unref(),
-        setInterval(() => this.trimNow(), trimIntervalMs).unref(),
-      );
-    }
-    if (this.#deps.store.verify !== undefined) this.#verifyAfter(verifyDelayMs);
+    this.#timers = [
+      setInterval(() => this.#beginPack(), packIntervalMs).unref(),
+      setTimeout(() => this.trimNow(), trimDelayMs).unref(),
+      setInterval(() => this.trimNow(), trimIntervalMs).unref(),
+    ];
+    this.#verifyAfter(verifyDelayMs);
   }
 
   /** Stops scheduling work. Running work ends by itself, or when the store is closed. */
@@ -117,7 +114,7 @@ export class Upkeep {
 
   async #verify(options: VerifyOptions): Promise<VerifyResult> {
     const { store, onIntact, logger } = this.#deps;
-    const { bytes = 0, damage = [] } = (await store.verify?.(options)) ?? {};
+    const { bytes, damage } = await store.verify(options);
     if (damage.length > 0) logger.error({ bytes, damage }, "stored data is damaged");
     else if (bytes > 0) {
       await onIntact?.();
@@ -137,12 +134,10 @@ export class Upkeep {
   }
 
   async #trim(): Promise<void> {
-    const { store, retentionMs, now, mayDelete, logger } = this.#deps;
-    if (this.#isStopped || !mayDelete()) return;
+    const { store, retentionMs, now, expiresData, mayDelete, logger } = this.#deps;
+    if (this.#isStopped || expiresData() || !mayDelete()) return;
     try {
-      const removed = await store.trim?.(now() - retentionMs());
-      if (removed === undefined) return;
-      const { hostsRemoved, seriesRemoved } = removed;
+      const { hostsRemoved, seriesRemoved } = await store.trim(now() - retentionMs());
       if (seriesRemoved > 0) logger.info({ hostsRemoved, seriesRemoved }, "removed what is past retention");
     } catch (error) {
       if (this.#isStopped) return;

@@ -1,6 +1,7 @@
+import type { Maintenance } from "@mon/store";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type KeptStore, Upkeep } from "../src/upkeep.ts";
+import { Upkeep } from "../src/upkeep.ts";
 
 const retentionMs = 7 * 86_400_000;
 const startMs = Date.parse("2026-01-01T00:00:00Z");
@@ -16,7 +17,8 @@ afterEach(() => {
 
 function watched(pack: () => Promise<void> = async () => {}, mayDelete = () => true) {
   const calls: string[] = [];
-  const store: { -readonly [Method in keyof KeptStore]: KeptStore[Method] } = {
+  const store: Maintenance = {
+    verify: async () => ({ bytes: 0, damage: [] }),
     async trim(beforeMs) {
       calls.push(`trim ${beforeMs - startMs}`);
       return { beforeMs, hostsRemoved: 0, seriesRemoved: 0 };
@@ -33,7 +35,7 @@ function watched(pack: () => Promise<void> = async () => {}, mayDelete = () => t
     calls,
     logged,
     store,
-    upkeep: new Upkeep({ store, retentionMs: () => retentionMs, now: Date.now, mayDelete, logger }),
+    upkeep: new Upkeep({ store, retentionMs: () => retentionMs, now: Date.now, expiresData: () => false, mayDelete, logger }),
   };
 }
 

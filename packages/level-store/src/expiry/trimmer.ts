@@ -34,7 +34,7 @@ export class Trimmer {
     this.#recountBudget = new TimeBudget(deps.now, recountLimits);
   }
 
-  /** See `MetricStore.trim`. */
+  /** See `Maintenance.trim`. */
   async trim(beforeMs: number): Promise<TrimResult> {
     const deps = this.#deps;
     const { head } = deps.journal;

@@ -31,7 +31,7 @@ const journalSampleBytes = 8;
 const seriesPerTurn = 5_000;
 
 /**
- * Implements `MetricStore.usage` from the indexes of the segments and the head. For the recent samples it also reads the headers of the
+ * Implements `UsageReader.usage` from the indexes of the segments and the head. For the recent samples it also reads the headers of the
  * newest pages. It searches one segment at a time, so its memory depends on the number of series and not on the history.
  */
 export async function* listUsage(deps: ReadDeps, selector: UsageSelector): AsyncGenerator<HostUsage> {

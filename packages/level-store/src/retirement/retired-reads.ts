@@ -158,7 +158,7 @@ function hostsWithRetired({ catalogue }: RetiredSearchDeps, { hostIds, range }: 
   });
 }
 
-/** Implements `MetricStore.metrics`. It holds the catalogue's series of the hosts with retired ones, and only counts the latter. */
+/** Implements `Inventory.metrics`. It holds the catalogue's series of the hosts with retired ones, and only counts the latter. */
 export async function metricsWithRetired(
   deps: RetiredReadDeps,
   selector: SeriesSelector,
@@ -187,7 +187,7 @@ function sumOfMetrics(a: MetricEntry, b: MetricEntry): MetricEntry {
   return { name: a.name, kind: Math.min(a.kind, b.kind) as Kind, series: a.series + b.series, labelNames };
 }
 
-/** Implements `MetricStore.labelCounts`. */
+/** Implements `QueryShortcuts.labelCounts`. */
 export async function labelCountsWithRetired(
   deps: RetiredReadDeps,
   signal?: AbortSignal,

@@ -1,4 +1,4 @@
-import { Expiry, type MetricStore } from "@mon/store";
+import { Expiry, type Querier } from "@mon/store";
 import { failureOf } from "../failure.ts";
 import type { ShardedSelector } from "../query/part-filter.ts";
 import { listSeries, type SelectDeps, selectSeries } from "../query/select.ts";
@@ -10,7 +10,7 @@ import { headPartOf } from "./head-copy.ts";
 import type { SegmentState, SnapshotData } from "./take-snapshot.ts";
 
 /** Reads a snapshot. A selector must have the range of the snapshot, and may select only series that it includes. */
-export interface OpenedSnapshot extends Required<Pick<MetricStore, "series" | "select">> {
+export interface OpenedSnapshot extends Querier {
   /** The damage that reads have found, for `StoreSnapshot.release`. */
   readonly damage: readonly string[];
 }

@@ -43,7 +43,7 @@ export class ChangeReader {
     this.#deps = deps;
   }
 
-  /** Implements `MetricStore.askChanges`, in one round trip. Concurrent calls may note a change twice, which is harmless. */
+  /** Implements `QueryShortcuts.askChanges`, in one round trip. Concurrent calls may note a change twice, which is harmless. */
   async refresh(options: CallOptions): Promise<ChangeLog | undefined> {
     const before = this.#position;
     const position = await this.#read(before, options).catch((error: unknown) => {

@@ -1,4 +1,4 @@
-import { allTime, type Deletion, type MetricStore } from "@mon/store";
+import { allTime, type Deletion, type PartitionLister, type SeriesLister } from "@mon/store";
 import { DeletionFilter, hostsOfDeletion } from "@mon/store/driver";
 import { isHostId } from "../keys/key-space.ts";
 import type { TrimCutoff } from "./trim-cutoff.ts";
@@ -8,7 +8,7 @@ const hostsAtOnce = 8;
 
 /** Runs a delete for each host that it may affect. After a failure it starts no more hosts, and waits for the running ones. */
 export async function deleteByHost(
-  store: Pick<MetricStore, "series" | "partitions">,
+  store: SeriesLister & PartitionLister,
   cutoff: TrimCutoff,
   given: Deletion,
   deleteOfHost: (hostId: string, filter: DeletionFilter) => Promise<void>,

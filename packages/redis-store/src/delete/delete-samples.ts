@@ -2,9 +2,11 @@ import {
   type Deletion,
   type Fragment,
   fragmentFromSamples,
+  type HostReader,
   type LatestSample,
-  type MetricStore,
+  type PartitionLister,
   type Series,
+  type SeriesLister,
   StoreError,
   seriesKey,
   type WriteFate,
@@ -29,11 +31,11 @@ import { forgetScript } from "./scripts.ts";
 import { TrimCutoff } from "./trim-cutoff.ts";
 
 export interface DeleteDeps extends HostUpdateDeps {
-  readonly store: Pick<MetricStore, "series" | "read" | "partitions">;
+  readonly store: SeriesLister & HostReader & PartitionLister;
 }
 
 export interface HostUpdateDeps extends DataCutterDeps {
-  readonly store: Pick<MetricStore, "read">;
+  readonly store: HostReader;
   readonly registry: Registry;
   readonly writerHosts: WriterHosts;
   readonly now: () => number;

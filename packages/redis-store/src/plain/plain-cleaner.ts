@@ -67,7 +67,7 @@ export class PlainCleaner {
     return { ...this.#counts };
   }
 
-  /** Implements `MetricStore.trim`, which removes data by whole blocks. */
+  /** Implements `Maintenance.trim`, which removes data by whole blocks. */
   async trim(beforeMs: number): Promise<TrimResult> {
     for await (const hostId of hostIds(this.#context))
       await this.#trimHost(

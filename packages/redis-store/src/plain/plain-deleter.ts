@@ -1,4 +1,12 @@
-import { type Deletion, type LatestSample, type MetricStore, type Series, seriesKey } from "@mon/store";
+import {
+  type Deletion,
+  type HostReader,
+  type LatestSample,
+  type PartitionLister,
+  type Series,
+  type SeriesLister,
+  seriesKey,
+} from "@mon/store";
 import { type DeletionFilter, readLastValues } from "@mon/store/driver";
 import { deleteByHost } from "../delete/delete-by-host.ts";
 import { TrimCutoff } from "../delete/trim-cutoff.ts";
@@ -22,7 +30,7 @@ const keysPerPage = 64;
  */
 export async function deletePlainSamples(
   context: PlainContext,
-  store: Pick<MetricStore, "series" | "read" | "partitions">,
+  store: SeriesLister & HostReader & PartitionLister,
   deletion: Deletion,
 ): Promise<void> {
   const cutoff = new TrimCutoff(context.servers, context.keys.shared.trimmed());
@@ -119,7 +127,7 @@ function restOf(json: string, isDeleted: (series: Series) => boolean): string {
 /** Gives the series whose last value was deleted their newest remaining sample, and removes those that have none. */
 async function updateLastValues(
   { servers, keys, options }: PlainContext,
-  store: Pick<MetricStore, "read">,
+  store: HostReader,
   hostId: string,
   filter: DeletionFilter,
 ): Promise<void> {

@@ -4,6 +4,7 @@ import {
   blockStart,
   type ColumnSlice,
   type CompiledMatchers,
+  type CompleteStore,
   type Deletion,
   type Durability,
   type Fragment,
@@ -15,7 +16,6 @@ import {
   type ImportReceipt,
   type Loss,
   type MetricEntry,
-  type MetricStore,
   type PackResult,
   type Partition,
   type ReadRequest,
@@ -24,13 +24,12 @@ import {
   StoreError,
   type StoreLimits,
   type StoreStats,
-  selectSamples,
   type TrimResult,
   type UsageSelector,
   type WriteFate,
 } from "@mon/store";
 import { MetricTally, murmur3 } from "@mon/store/driver";
-import { ConflictGuard, type WriteScreen } from "@mon/store/internal";
+import { BaseStore, ConflictGuard, type WriteScreen } from "@mon/store/internal";
 import { checkArguments } from "../argument-check.ts";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
 import { TrimCutoff } from "../delete/trim-cutoff.ts";
@@ -86,8 +85,9 @@ const countMsMax = 1_000;
  * A {@link MetricStore} that keeps each report as JSON in a key of its own, where any Redis client can read it. `PlainKeys`
  * lists the keys. Every query is answered from Redis, so brokers that share the store see each other's writes at once.
  */
-export class PlainRedisStore implements MetricStore {
+export class PlainRedisStore extends BaseStore implements CompleteStore {
   readonly kind = "redis";
+  readonly changes: undefined = undefined;
   /** The report queue, which is kept on the same servers. */
   readonly queue: PlainQueue;
   /** The records in which each broker publishes its retention settings. */
@@ -110,6 +110,7 @@ export class PlainRedisStore implements MetricStore {
 
   /** @throws {RangeError | TypeError} when an option is invalid */
   constructor(deps: PlainRedisStoreDeps) {
+    super();
     checkArguments("PlainRedisStore", deps);
     const { hashTags = true, ...common } = deps.options ?? {};
     if (typeof hashTags !== "boolean")
@@ -136,7 +137,7 @@ export class PlainRedisStore implements MetricStore {
     this.#counter = new SeriesCounter(this.#context, this.#limiter);
     this.#writer = new PlainWriter(this.#context, this.#limiter, () => this.#counter.invalidate());
     this.#guard = new ConflictGuard({
-      select: (selector) => selectSamples(this, selector),
+      select: (selector) => this.select(selector),
       now: deps.now,
       isShared: true,
     });
@@ -201,10 +202,6 @@ export class PlainRedisStore implements MetricStore {
     await this.#context.replicas.close();
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
-  }
-
   /** Marks the store as the cluster's. @throws {StoreError} STORE_UNUSABLE when it is another cluster's; STORE_UNAVAILABLE */
   async claim(): Promise<void> {
     this.#assertOpen();
@@ -260,7 +257,7 @@ export class PlainRedisStore implements MetricStore {
     yield* selectSeries(this.#context, selector);
   }
 
-  async nextSampleMs({ hostIds: ids, range, signal }: SampleSelector): Promise<number> {
+  override async nextSampleMs({ hostIds: ids, range, signal }: SampleSelector): Promise<number> {
     this.#assertOpen();
     const context = this.#context;
     let nextMs = Number.POSITIVE_INFINITY;
@@ -271,7 +268,7 @@ export class PlainRedisStore implements MetricStore {
     return nextMs;
   }
 
-  async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
+  override async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
     this.#assertOpen();
     yield* listUsage(this.#context, selector);
   }
@@ -404,12 +401,12 @@ export class PlainRedisStore implements MetricStore {
     await this.#watch.check();
   }
 
-  async lossRecords(): Promise<readonly Loss[]> {
+  override async lossRecords(): Promise<readonly Loss[]> {
     this.#assertOpen();
     return this.#watch.takeLosses();
   }
 
-  async endLoss(id: string): Promise<void> {
+  override async endLoss(id: string): Promise<void> {
     this.#assertOpen();
     await this.#watch.endLoss(id);
   }
@@ -419,7 +416,7 @@ export class PlainRedisStore implements MetricStore {
     return this.#isOpen && !this.#closed.signal.aborted ? await this.#watch.health() : [];
   }
 
-  forgetSeries(): void {
+  override forgetSeries(): void {
     this.#limiter.clear();
     this.#counter.invalidate();
   }

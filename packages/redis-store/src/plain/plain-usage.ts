@@ -24,7 +24,7 @@ interface Probe {
 const noProbe: Probe = { found: new Map(), weight: 0 };
 
 /**
- * Implements `MetricStore.usage`. The plain layout indexes each host's timestamps, but not the series at each timestamp. Usage is
+ * Implements `UsageReader.usage`. The plain layout indexes each host's timestamps, but not the series at each timestamp. Usage is
  * therefore extrapolated from a few reports of today, of yesterday and of the host's first day.
  */
 export async function* listUsage(context: PlainContext, selector: UsageSelector): AsyncGenerator<HostUsage> {

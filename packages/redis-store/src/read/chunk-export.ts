@@ -17,7 +17,7 @@ import { MatchingSeries } from "./wanted-series.ts";
 /** The encoded columns of a segment, by the start of their block. */
 type SegmentColumns = ReadonlyMap<number, readonly EncodedColumn[]>;
 
-/** Implements `MetricStore.exportChunks`. @throws {StoreError} STORE_UNAVAILABLE */
+/** Implements `PartitionExporter.exportChunks`. @throws {StoreError} STORE_UNAVAILABLE */
 export async function* exportChunks(
   deps: BucketDeps,
   partitions: readonly Partition[],

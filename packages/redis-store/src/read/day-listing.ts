@@ -34,7 +34,7 @@ export async function listDay(
 }
 
 /**
- * Implements `MetricStore.fingerprints`. Fragments, chunks and segments never change, so their names identify the samples. Packing and
+ * Implements `PartitionExporter.fingerprints`. Fragments, chunks and segments never change, so their names identify the samples. Packing and
  * merging change the names too, until the day has ended.
  */
 export async function fingerprintsOf(

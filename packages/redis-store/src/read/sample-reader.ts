@@ -65,7 +65,7 @@ export class SampleReader {
     return this.#conflicts;
   }
 
-  /** Implements `MetricStore.read`. */
+  /** Implements `HostReader.read`. */
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
     const { hostId, startMs, endMs, ageMsMax = 0, signal } = request;
     signal?.throwIfAborted();

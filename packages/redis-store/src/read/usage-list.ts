@@ -15,7 +15,7 @@ interface UsageDeps extends Pick<BucketDeps, "servers" | "keys"> {
 /** The limits on the hosts that are counted concurrently, and on their total series. */
 const batchMax = { hosts: 32, series: 10_000 } as const;
 
-/** Implements `MetricStore.usage`. @throws {StoreError} STORE_UNAVAILABLE, STORE_MATCHER_INVALID */
+/** Implements `UsageReader.usage`. @throws {StoreError} STORE_UNAVAILABLE, STORE_MATCHER_INVALID */
 export async function* listUsage(deps: UsageDeps, selector: UsageSelector): AsyncGenerator<HostUsage> {
   const { mirror, caches } = deps;
   const periods = usagePeriods(selector.atMs);

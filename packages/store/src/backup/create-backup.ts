@@ -1,5 +1,5 @@
 import { Chunk } from "../chunk/chunk.ts";
-import { exportChunks } from "../chunk/export-chunks.ts";
+import { chunksOfPartitions } from "../chunk/export-chunks.ts";
 import { StoreError } from "../errors.ts";
 import type { Loss } from "../loss/loss.ts";
 import type { MetricStore, Partition } from "../store.ts";
@@ -13,7 +13,7 @@ import type { BackupCounts, BackupHeader } from "./summary.ts";
 /** The methods of a store that a backup needs. */
 export type BackupSource = Pick<
   MetricStore,
-  "kind" | "partitions" | "exportPartition" | "exportChunks" | "fingerprints" | "hosts"
+  "kind" | "partitions" | "exportPartition" | "exportChunks" | "hosts"
 > & {
   /** As in `MetricStore`. A source that remembers ended losses also lists those that were found since `foundSinceMs`. */
   lossRecords?(foundSinceMs?: number): Promise<readonly Loss[]>;
@@ -96,7 +96,7 @@ export async function* chunkRecords(
   store: BackupSource,
   partitions: readonly Partition[],
 ): AsyncGenerator<PartitionRecord> {
-  for await (const one of exportChunks(store, partitions))
+  for await (const one of store.exportChunks?.(partitions) ?? chunksOfPartitions(store, partitions))
     yield "bytes" in one
       ? { kind: "chunk", ...one, chunk: Chunk.parseLazily(one.bytes) }
       : { kind: "damage", partition: one.partition, reason: one.damage };

@@ -1,7 +1,6 @@
 import { hash } from "node:crypto";
 import { blockMs } from "../fragment/block.ts";
-import { fingerprintsOf } from "../fragment/fingerprints.ts";
-import type { Partition } from "../store.ts";
+import type { Partition, PartitionExporter } from "../store.ts";
 import type { Pieces } from "./byte-source.ts";
 import {
   type BackupSource,
@@ -40,7 +39,7 @@ interface Change {
 
 /** Writes the cells that differ from an earlier backup as new parts, and yields the file that lists all parts. */
 export function createIncrementalBackup(
-  store: BackupSource,
+  store: BackupSource & PartitionExporter,
   options: IncrementalOptions,
 ): AsyncIterable<Uint8Array> {
   return encodeRecords(recordsAround(store, options, partLists(store, options)), { ...options, version: 2 });
@@ -65,7 +64,7 @@ export async function isPartIntact(part: ListedPart, pieces: Pieces): Promise<bo
 }
 
 async function* partLists(
-  store: BackupSource,
+  store: BackupSource & PartitionExporter,
   options: IncrementalOptions,
 ): AsyncGenerator<BackupRecord | undefined> {
   const index = new PartitionIndex();
@@ -107,7 +106,7 @@ function withOnly(part: ListedPart, fingerprints: ReadonlySet<string>): ListedPa
 
 /** Takes changes from the start of the list until the part is full. */
 async function writePart(
-  store: BackupSource,
+  store: BackupSource & PartitionExporter,
   options: IncrementalOptions,
   changes: Change[],
 ): Promise<Omit<ListedPart, "dayMs">> {
@@ -133,7 +132,7 @@ async function writePart(
 
 /** @returns the fingerprints of the cells as they were written */
 async function* recordsOfChange(
-  store: BackupSource,
+  store: BackupSource & PartitionExporter,
   { partitions, cells }: Change,
   firstCell: number,
 ): AsyncGenerator<BackupRecord, string[]> {
@@ -148,8 +147,11 @@ async function* recordsOfChange(
   return Array.from(cells, ([hour, before]) => (after.get(hour) === before ? before : unknownCell));
 }
 
-async function cellsOf(store: BackupSource, partitions: readonly Partition[]): Promise<Cells> {
-  const fingerprints = await fingerprintsOf(store, partitions);
+async function cellsOf(
+  store: BackupSource & PartitionExporter,
+  partitions: readonly Partition[],
+): Promise<Cells> {
+  const fingerprints = await store.fingerprints(partitions);
   const cells: Cells = new Map();
   for (const [hour, indexes] of Map.groupBy(partitions.keys(), (i) => hourOf(partitions[i]!))) {
     const text = `${hour} ${indexes.map((i) => `${partitions[i]!.hostId} ${fingerprints[i]}`)}`;

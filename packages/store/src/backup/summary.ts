@@ -6,7 +6,7 @@ export interface BackupHeader {
   readonly createdAtMs: number;
   /** The version of mon that made it, as semver. */
   readonly monVersion: string;
-  /** `MetricStore.kind` of the store. */
+  /** `CompleteStore.kind` of the store. */
   readonly storeKind: string;
   /** The id of the store's data; empty if the store has none. */
   readonly storeId: string;

@@ -20,7 +20,7 @@ const knownCounts = new WeakMap<readonly string[], EvictedCounts>();
 const keptValuesMax = 100_000;
 
 /**
- * Implements `MetricStore.labelCounts`. Hosts in memory are counted from the lengths of the inverted index's lists.
+ * Implements `QueryShortcuts.labelCounts`. Hosts in memory are counted from the lengths of the inverted index's lists.
  * Evicted hosts are read back when they have changed. Hosts with retired series are not counted; see {@link countHost}.
  *
  * @param nextTurn - yields to the event loop

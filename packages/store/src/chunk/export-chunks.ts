@@ -1,18 +1,17 @@
 import { StoreError } from "../errors.ts";
 import type { Fragment } from "../fragment/fragment.ts";
 import { ColumnBuilder, type SeriesColumn } from "../read/columns.ts";
-import type { ExportedChunk, MetricStore, Partition } from "../store.ts";
+import type { ExportedChunk, Partition } from "../store.ts";
 import { encodeChunk } from "./encode-chunk.ts";
 
 /** The size at which an exported chunk is full. Making or reading it then takes some milliseconds. */
 const chunkMax = { samples: 262_144, series: 2_048 } as const;
 
-/** Does what {@link MetricStore.exportChunks} does, for any store. */
-export async function* exportChunks(
-  store: Pick<MetricStore, "exportPartition" | "exportChunks">,
+/** Implements `exportChunks` for any store, by encoding the fragments that it exports. */
+export async function* chunksOfPartitions(
+  store: { exportPartition(partition: Partition): AsyncIterable<Fragment> },
   partitions: readonly Partition[],
 ): AsyncGenerator<ExportedChunk> {
-  if (store.exportChunks !== undefined) return yield* store.exportChunks(partitions);
   for (const partition of partitions)
     yield* withDamage(partition, () => chunksOfFragments(store.exportPartition(partition)));
 }

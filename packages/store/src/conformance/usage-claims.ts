@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { LabelTally } from "../catalogue/label-tally.ts";
 import { blockMs } from "../fragment/block.ts";
 import { ruleHostId } from "../internal-hosts.ts";
-import { selectUsage } from "../read/usage.ts";
+import { usageOfSamples } from "../read/usage.ts";
 import { noInstance, seriesKey } from "../sample/sample.ts";
 import { collect, gauge, report, type Subject, t0 } from "./subject.ts";
 
@@ -46,9 +46,10 @@ export function usageClaims(subject: Subject): void {
       ...scrapes(0, "new", "slow", "steady"),
       report("other", atMs, gauge("steady", 1)),
     );
+    const matchers = [{ label: "a", type: "=", value: "b" }] as const;
     const figures = async () => {
       const hosts = await collect(
-        selectUsage(store, { atMs, matchers: [{ label: "a", type: "=", value: "b" }] }),
+        store.usage?.({ atMs, matchers }) ?? usageOfSamples(store, { atMs, matchers }),
       );
       expect(hosts).toMatchObject([{ hostId: "h", missing: [] }]);
       const [{ series, recentMs }] = hosts as [(typeof hosts)[number]];

@@ -3,7 +3,7 @@ import { type CompiledMatchers, compileMatchers } from "../matcher/matcher.ts";
 import { decodeSamples } from "../sample/decode-samples.ts";
 import type { Series } from "../sample/sample.ts";
 import type { TimeRange } from "../sample/time-range.ts";
-import type { Deletion, MetricStore } from "../store.ts";
+import type { Deletion, SeriesLister } from "../store.ts";
 
 /** Decides which samples a deletion removes. */
 export class DeletionFilter {
@@ -56,7 +56,7 @@ export function withoutSeries(
 
 /** Lists, in order, the hosts that a deletion may change. */
 export async function hostsOfDeletion(
-  store: Pick<MetricStore, "series">,
+  store: SeriesLister,
   { selectors, removedHostIds }: Deletion,
 ): Promise<string[]> {
   const hostIds = new Set(removedHostIds);

@@ -4,7 +4,7 @@ import { blockMs } from "../fragment/block.ts";
 import type { SeriesColumn } from "../read/columns.ts";
 import { type Series, seriesKey } from "../sample/sample.ts";
 import { allTime, type TimeRange } from "../sample/time-range.ts";
-import type { LatestSample, MetricStore } from "../store.ts";
+import type { HostReader, LatestSample } from "../store.ts";
 import type { DeletionFilter } from "./deletion-filter.ts";
 
 /** How far before a deleted range each read looks. Most series have a sample shortly before it. */
@@ -21,7 +21,7 @@ export function seriesWithDeletedLastValue(host: HostState, filter: DeletionFilt
 
 /** Reads the newest sample of each of some series. Series without samples are left out. */
 export async function readLastValues(
-  store: Pick<MetricStore, "read">,
+  store: HostReader,
   hostId: string,
   series: readonly Series[],
   deleted: TimeRange,

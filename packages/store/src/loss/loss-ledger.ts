@@ -1,6 +1,6 @@
 import type { BackupSummary } from "../backup/summary.ts";
 import { allTime } from "../sample/time-range.ts";
-import type { MetricStore } from "../store.ts";
+import type { LossReporter } from "../store.ts";
 import { type Loss, type LossExtent, lossId, lossWithoutCopies, overlaps } from "./loss.ts";
 import {
   decodeLosses,
@@ -14,7 +14,7 @@ import {
 
 export interface LossLedgerDeps {
   readonly brokerId: string;
-  readonly store: Pick<MetricStore, "lossRecords" | "endLoss">;
+  readonly store: LossReporter;
   /** Returns the id of the store's content. It changes with a migration. */
   readonly storeId: () => string;
   /** Whether other brokers keep copies of this store's samples. */
@@ -216,7 +216,7 @@ export class LossLedger {
   async #clearStore(): Promise<void> {
     for (const source of this.#ownSources) {
       if (this.#open.some(({ id }) => id === source.recordId)) continue;
-      await this.#deps.store.endLoss?.(source.lossId);
+      await this.#deps.store.endLoss(source.lossId);
       // A refresh that is under way may still list the loss, and would take it for a new one.
       await this.#inTurn(async () => this.#change(() => this.#unlink(source)));
     }
@@ -245,7 +245,7 @@ export class LossLedger {
   async #refresh(): Promise<readonly Loss[]> {
     const { store, brokerId, isReplicated, now } = this.#deps;
     const storeId = this.#deps.storeId();
-    const losses = (await store.lossRecords?.()) ?? [];
+    const losses = await store.lossRecords();
     const known = new Set(this.#ownSources.map(({ lossId }) => lossId));
     this.#change(() => {
       for (const loss of losses) {

@@ -1,6 +1,13 @@
 import { freeBuffer } from "@mon/base";
 import { type Series, seriesKey } from "../sample/sample.ts";
-import type { HostRuns, HostSeries, MetricStore, SampleSelector } from "../store.ts";
+import type {
+  HostReader,
+  HostRuns,
+  HostSeries,
+  MetricStore,
+  SampleSelector,
+  SeriesLister,
+} from "../store.ts";
 import type { SeriesColumn, SeriesRun } from "./columns.ts";
 import { combinedResult, joinRuns } from "./join-runs.ts";
 import { listSubset } from "./series-subset.ts";
@@ -20,13 +27,13 @@ export function selectSamples(
 }
 
 /**
- * Implements `MetricStore.select` for any store, by reading each host with matching series separately. It reads a few hosts
+ * Implements `Querier.select` for any store, by reading each host with matching series separately. It reads a few hosts
  * ahead, and holds only those in memory. With `openSeriesMax`, it holds only one slice.
  *
  * @throws {StoreError} STORE_MATCHER_INVALID; errors of the store pass through
  */
 export async function* selectByHost(
-  store: Pick<MetricStore, "series" | "read">,
+  store: SeriesLister & HostReader,
   selector: SampleSelector,
 ): AsyncGenerator<HostRuns> {
   const hosts = listSubset(store.series(selector), selector.subset);
@@ -71,7 +78,7 @@ export async function* selectByTime<Listed>(
 
 /** Reads the listed series of a host with one call of `read`. Errors of the store pass through. */
 export async function readRuns(
-  store: Pick<MetricStore, "read">,
+  store: HostReader,
   host: HostSeries,
   selector: SampleSelector,
 ): Promise<HostRuns> {
@@ -90,7 +97,7 @@ export async function readRuns(
 
 /** Yields one result for each slice of a `read`. */
 async function* readSlices(
-  store: Pick<MetricStore, "read">,
+  store: HostReader,
   { hostId, series }: HostSeries,
   { range, withFlags, ageMsMax, signal }: SampleSelector,
 ): AsyncGenerator<HostRuns> {

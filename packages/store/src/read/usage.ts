@@ -2,7 +2,7 @@ import type { Chunk } from "../chunk/chunk.ts";
 import { blockMs } from "../fragment/block.ts";
 import { seriesKey } from "../sample/sample.ts";
 import type { TimeRange } from "../sample/time-range.ts";
-import type { HostUsage, MetricStore, SeriesUsage, UsageSelector } from "../store.ts";
+import type { HostReader, HostUsage, SeriesLister, SeriesUsage, UsageSelector } from "../store.ts";
 
 /** The times that the figures of a {@link SeriesUsage} refer to. */
 export interface UsagePeriods {
@@ -110,16 +110,9 @@ export function addChunkUsage(
   }
 }
 
-/** Calls `MetricStore.usage` or, if the store lacks that method, computes the usage by reading all selected samples. */
-export function selectUsage(
-  store: Pick<MetricStore, "series" | "read" | "usage">,
-  selector: UsageSelector,
-): AsyncIterable<HostUsage> {
-  return store.usage?.(selector) ?? usageOfSamples(store, selector);
-}
-
-async function* usageOfSamples(
-  store: Pick<MetricStore, "series" | "read">,
+/** Implements `usage` for any store, by reading all selected samples. */
+export async function* usageOfSamples(
+  store: SeriesLister & HostReader,
   selector: UsageSelector,
 ): AsyncGenerator<HostUsage> {
   const { all, today, yesterday, recent } = usagePeriods(selector.atMs);

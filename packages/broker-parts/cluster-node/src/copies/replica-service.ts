@@ -12,7 +12,7 @@ import type {
 import type { CatalogueServer, PartsRequest, Receipt, ReplicaServer } from "@mon/replication";
 import type { CopyShares } from "@mon/replication/internal";
 import { matchersOf } from "@mon/rpc";
-import type { Fragment, MetricStore } from "@mon/store";
+import type { CompleteStore, Fragment } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import type { DictionaryStore } from "@mon/store/internal";
 import { answerRead } from "../legacy/read-replicas.ts";
@@ -41,7 +41,7 @@ export interface ReplicaServiceDeps extends WatchedDeps {
   readonly catalogue: CatalogueServer;
   readonly storeSize: OwnStoreSize | undefined;
   readonly shares: Pick<CopyShares, "survey">;
-  readonly store: Pick<MetricStore, "changes" | "setMetadata">;
+  readonly store: Pick<CompleteStore, "changes" | "setMetadata">;
   /** The memory budget for data from other brokers, which is separate from that for agents. */
   readonly budget: ByteBudget;
 }

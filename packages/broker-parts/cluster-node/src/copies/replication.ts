@@ -33,9 +33,9 @@ import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
 import {
   blockMs,
+  type CompleteStore,
   type Deletion,
   type Fragment,
-  type MetricStore,
   StoreError,
   type WriteFate,
 } from "@mon/store";
@@ -74,7 +74,7 @@ export interface ReplicatedCluster extends RingSource, JudgedMembers {
 }
 
 /** A store that can be replicated. */
-export type OwnStore = ReplicaStore & MarkedStore & MetricStore;
+export type OwnStore = ReplicaStore & MarkedStore & CompleteStore;
 
 export interface ReplicationDeps {
   readonly cluster: ReplicatedCluster;

@@ -1,20 +1,20 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import { type OpenedShare, type QueryView, StoreSource } from "@mon/query";
 import { selectCompleted } from "@mon/replication/internal";
-import { type MetricStore, type SampleSelector, selectSamples } from "@mon/store";
+import type { CompleteStore, SampleSelector } from "@mon/store";
 import type { ShareCopy } from "@mon/store/internal";
 
 /** Returns the view from which a broker evaluates its share of a query: its own store, completed from all copies where they differ. */
 export function shareView(
-  store: MetricStore,
+  store: CompleteStore,
   union: () => QueryView,
   { differing }: ShareCopy,
 ): OpenedShare["view"] {
   if (differing === undefined) return new StoreSource(store).view();
   const all = union();
   const copies = {
-    own: (selector: SampleSelector) => selectSamples(store, selector),
-    union: (selector: SampleSelector) => selectSamples(all, selector),
+    own: (selector: SampleSelector) => store.select(selector),
+    union: (selector: SampleSelector) => all.select(selector),
   };
   return {
     missing: all.missing,

@@ -1,5 +1,5 @@
 import { nextQueryTurn } from "@mon/base/internal";
-import type { HostsPage, QueryView } from "@mon/query";
+import { BaseView, type HostsPage, type QueryView } from "@mon/query";
 import type { UnionCatalogue, UnionReader } from "@mon/replication";
 import type { CopyShares } from "@mon/replication/internal";
 import type {
@@ -35,29 +35,19 @@ export interface UnionViewDeps {
   readonly doubt: () => string | undefined;
 }
 
-/** The parts of a view that need a single store, and those that a wrapper adds for recorded losses. */
-type Absent =
-  | "changes"
-  | "isLatestCostly"
-  | "snapshot"
-  | "nextSampleMs"
-  | "labelCounts"
-  | "lossIds"
-  | "noteLosses";
-
 /** One query's view of the merged data of all members. */
-export class UnionView implements Required<Omit<QueryView, Absent>> {
+export class UnionView extends BaseView implements QueryView {
   readonly missing: Set<string> = new Set<string>();
-  readonly selectsFlags: boolean = true;
   readonly #deps: UnionViewDeps;
   /** The matchers of the query, which are sent to the members with each read. */
   #matchers: readonly Matcher[] | undefined;
 
   constructor(deps: UnionViewDeps) {
+    super();
     this.#deps = deps;
   }
 
-  async askChanges(signal: AbortSignal): Promise<ChangeLog | undefined> {
+  override async askChanges(signal: AbortSignal): Promise<ChangeLog | undefined> {
     await this.#begin();
     return this.missing.size > 0 ? undefined : await this.#deps.changes(signal);
   }
@@ -80,12 +70,12 @@ export class UnionView implements Required<Omit<QueryView, Absent>> {
     }
   }
 
-  async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
+  override async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
     await this.#begin();
     return this.#deps.catalogue.targets(selector, this.#complain);
   }
 
-  async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[]> {
+  override async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[]> {
     await this.#begin();
     return this.#deps.catalogue.labelValues(label, selector, this.#complain);
   }

@@ -2,7 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { type ClusterState, type RingState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
 import type { IntakeRoutes } from "@mon/intake";
-import type { Fragment, MetricStore, Partition, WriteFate } from "@mon/store";
+import type { Appender, Fragment, Partition, WriteFate } from "@mon/store";
 import { rowCountOf } from "@mon/store/internal";
 import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
 
@@ -18,7 +18,7 @@ export interface RoutedCluster extends JudgedMembers {
 
 export interface RouterDeps {
   readonly cluster: RoutedCluster;
-  readonly store: Pick<MetricStore, "write">;
+  readonly store: Pick<Appender, "write">;
   /** Called when the ring changes. Data may have new owners then, so the cache of recent writes is no longer valid (R9). */
   readonly ringChanged: () => void;
 }

@@ -1,12 +1,12 @@
 import { type OpenedShare, type QuerySource, type QueryView, StoreSource } from "@mon/query";
 import { HostInstances } from "@mon/replication/internal";
-import type { MetricStore } from "@mon/store";
+import type { CompleteStore } from "@mon/store";
 import type { HostShare, RangeSelection } from "@mon/store/internal";
 import type { Router } from "./router.ts";
 
 export interface SharedSourceDeps {
   readonly nodeId: string;
-  readonly store: MetricStore;
+  readonly store: CompleteStore;
   readonly router: Pick<Router, "laneOf">;
 }
 
@@ -39,7 +39,7 @@ export class SharedSource implements QuerySource {
     const { nodeId, store, router } = this.#deps;
     const hosts = new HostInstances();
     for (const selection of selections) {
-      const targets = await store.targets?.({ ...selection, signal, isApproximate: true });
+      const targets = await store.targets({ ...selection, signal, isApproximate: true });
       if (targets === undefined) return undefined;
       for (const target of targets) hosts.addTarget(target.hostId, target);
     }

@@ -1,5 +1,4 @@
 import type { QueryView } from "@mon/query";
-import { selectSamples } from "@mon/store";
 import type { NodeTarget } from "./departure.ts";
 
 /** How far back targets are found, and how far their timestamps may be ahead. */
@@ -25,7 +24,7 @@ export async function readNodeTargets(
     { label: "node", type: "=~", value: hostIds.join("|").replaceAll(".", "\\.") },
   ] as const;
   const range = { startMs: nowMs - window.beforeMs, endMs: nowMs + window.afterMs };
-  for await (const { runs, missing } of selectSamples(view, { matchers, range, signal })) {
+  for await (const { runs, missing } of view.select({ matchers, range, signal })) {
     assertComplete(missing);
     for (const { series, timestampsMs, values } of runs) {
       const [lastMs, previousMs] = [timestampsMs.at(-1), timestampsMs.at(-2)];

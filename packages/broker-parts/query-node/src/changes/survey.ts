@@ -1,6 +1,15 @@
 import { nextQueryTurn } from "@mon/base/internal";
-import type { QueryView } from "@mon/query";
-import { type Kind, type Matcher, type Series, samplesIn, selectSamples, type TimeRange } from "@mon/store";
+import { BaseView, type QueryView } from "@mon/query";
+import {
+  type HostRuns,
+  type Kind,
+  type Matcher,
+  type SampleSelector,
+  type Series,
+  type SeriesSubset,
+  samplesIn,
+  type TimeRange,
+} from "@mon/store";
 import { isInSubset } from "@mon/store/driver";
 import { instanceOf, isHistogramPart, listSubset } from "@mon/store/internal";
 import type { SeriesSelection } from "../series/series-selection.ts";
@@ -77,18 +86,13 @@ export async function affordableSeries(
   for (const { hostId, series } of probes) {
     const labels = [{ name: "__name__", value: series.name }, ...series.labels];
     const matchers = labels.map(({ name, value }): Matcher => ({ label: name, type: "=", value }));
-    for await (const { runs } of selectSamples(view, { ...scope, hostIds: [hostId], matchers, reduction }))
+    for await (const { runs } of view.select({ ...scope, hostIds: [hostId], matchers, reduction }))
       for (const run of runs)
         if (run.series.labels.length === series.labels.length) samples += samplesIn(run);
   }
   const fitting = samplesMax / (samples / probes.length);
   return Math.min(seriesMax, fitting >= seriesCount ? seriesCount : Math.floor(plannedShare * fitting));
 }
-
-/** The members that a sampled view lacks. Most would bypass the sampling, or let its results be cached. */
-type Absent =
-  | ("changes" | "askChanges" | "lossIds" | "noteLosses" | "isLatestCostly" | "selectsFlags")
-  | ("targets" | "snapshot" | "shares" | "labelValues" | "labelCounts" | "nextSampleMs");
 
 /**
  * Returns a view that has about `count` of the surveyed series. Each instance gets the same number, or all that it has, so that every
@@ -98,23 +102,38 @@ export function sampledView(view: QueryView, { instances }: Survey, count: numbe
   const quota = evenQuota([...instances.values()], count);
   const shares = new Map<string, number>();
   for (const [instance, size] of instances) if (size > quota) shares.set(instance, quota / size);
-  const subset = { shares };
-  return {
-    series: (selector) => listSubset(view.series(selector), subset, () => nextQueryTurn(selector.signal)),
-    async *select(selector) {
-      // A store or an older broker may ignore the subset.
-      for await (const host of selectSamples(view, { ...selector, subset }))
-        yield { ...host, runs: host.runs.filter(({ series }) => isInSubset(subset, host.hostId, series)) };
-    },
-    read: (request) => view.read(request),
-    latest: (hostIds, matchers, sinceMs) => view.latest(hostIds, matchers, sinceMs),
-    metrics: (selector) => view.metrics(selector),
-    hosts: (request) => view.hosts(request),
-    hostsPage: (request) => view.hostsPage(request),
-    get missing() {
-      return view.missing;
-    },
-  } satisfies Required<Omit<QueryView, Absent>>;
+  return new SampledView(view, { shares });
+}
+
+/** It has no shortcuts, because they would bypass the sampling, or let its results be cached. */
+class SampledView extends BaseView implements QueryView {
+  readonly #view: QueryView;
+  readonly #subset: SeriesSubset;
+
+  constructor(view: QueryView, subset: SeriesSubset) {
+    super();
+    this.#view = view;
+    this.#subset = subset;
+  }
+
+  get missing(): ReadonlySet<string> {
+    return this.#view.missing;
+  }
+
+  readonly read: QueryView["read"] = (request) => this.#view.read(request);
+  readonly latest: QueryView["latest"] = (...request) => this.#view.latest(...request);
+  readonly metrics: QueryView["metrics"] = (selector) => this.#view.metrics(selector);
+  readonly hosts: QueryView["hosts"] = (request) => this.#view.hosts(request);
+  readonly hostsPage: QueryView["hostsPage"] = (request) => this.#view.hostsPage(request);
+  readonly series: QueryView["series"] = (selector) =>
+    listSubset(this.#view.series(selector), this.#subset, () => nextQueryTurn(selector.signal));
+
+  async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
+    const subset = this.#subset;
+    // A store may ignore the subset.
+    for await (const host of this.#view.select({ ...selector, subset }))
+      yield { ...host, runs: host.runs.filter(({ series }) => isInSubset(subset, host.hostId, series)) };
+  }
 }
 
 /** Returns the quota at which the sizes, each capped at the quota, add up to `total`. */

@@ -13,17 +13,6 @@ export function reportingLosses(
   };
 }
 
-/** The members that a reporting view has only if the wrapped view has them. */
-type Conditional =
-  | "select"
-  | "targets"
-  | "snapshot"
-  | "shares"
-  | "labelValues"
-  | "labelCounts"
-  | "nextSampleMs"
-  | "askChanges";
-
 function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "reasonsIn">): QueryView {
   const lost = new Set<string>();
   const noted = <
@@ -39,11 +28,7 @@ function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "rea
     get missing() {
       return distinctReasons([...lost, ...view.missing]);
     },
-    get changes() {
-      return view.changes;
-    },
     isLatestCostly: view.isLatestCostly,
-    selectsFlags: view.selectsFlags,
     lossIds: ledger.ofData.map(({ id }) => id),
     noteLosses: (range) => void noted({ range }),
     series: (selector) => view.series(noted(selector)),
@@ -55,13 +40,13 @@ function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "rea
     latest: view.latest.bind(view),
     hosts: view.hosts.bind(view),
     hostsPage: view.hostsPage.bind(view),
-    ...(view.select && { select: (selector) => view.select!(noted(selector)) }),
-    ...(view.targets && { targets: (selector) => view.targets!(noted(selector)) }),
-    ...(view.labelValues && { labelValues: (label, selector) => view.labelValues!(label, noted(selector)) }),
-    ...(view.snapshot && { snapshot: (request) => view.snapshot!(noted(request)) }),
+    select: (selector) => view.select(noted(selector)),
+    targets: (selector) => view.targets(noted(selector)),
+    labelValues: (label, selector) => view.labelValues(label, noted(selector)),
+    snapshot: (request) => view.snapshot(noted(request)),
     ...(view.shares && { shares: (selections, signal) => view.shares!(selections.map(noted), signal) }),
-    ...(view.labelCounts && { labelCounts: view.labelCounts.bind(view) }),
-    ...(view.nextSampleMs && { nextSampleMs: view.nextSampleMs.bind(view) }),
-    ...(view.askChanges && { askChanges: view.askChanges.bind(view) }),
-  } satisfies Required<Omit<QueryView, Conditional>> & QueryView;
+    labelCounts: view.labelCounts.bind(view),
+    nextSampleMs: view.nextSampleMs.bind(view),
+    askChanges: view.askChanges.bind(view),
+  };
 }

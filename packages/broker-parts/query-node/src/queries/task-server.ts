@@ -4,7 +4,8 @@ import type { MessagePort } from "node:worker_threads";
 import { nextQueryTurn, registerQuery } from "@mon/base/internal";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import type { Divide, PartResult } from "@mon/promql/internal";
-import { HostSeriesSource, type SnapshotView } from "../series/host-series-source.ts";
+import type { Querier } from "@mon/store";
+import { HostSeriesSource } from "../series/host-series-source.ts";
 import { packedBytes, packSeries, unpackSeries } from "./packed-series.ts";
 import { PortCalls, prefetched } from "./port-calls.ts";
 import { QueryMeter } from "./query-meter.ts";
@@ -23,7 +24,7 @@ import type {
 export type OpenSnapshot = (
   data: unknown,
   shard: PartInput["shard"],
-) => SnapshotView & { readonly damage: readonly string[] };
+) => Querier & { readonly damage: readonly string[] };
 
 interface RunningTask {
   readonly taskId: number;

@@ -9,18 +9,19 @@ import {
   type SeriesSource,
 } from "@mon/promql";
 import { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal-parts";
-import type { LatestSource, OpenedShare, QueryView } from "@mon/query";
+import type { OpenedShare, QueryView } from "@mon/query";
 import { streamLatest } from "@mon/query/internal";
 import {
   compileMatchers,
   type HostRuns,
+  type Inventory,
   type LatestSample,
   type Matcher,
+  type Querier,
   type SampleSelector,
   type SeriesRun,
   type StoreSnapshot,
   samplesIn,
-  selectSamples,
   type TimeRange,
 } from "@mon/store";
 import { Slabs } from "@mon/store/driver";
@@ -79,9 +80,6 @@ interface Loan {
   release?: (() => void) | undefined;
 }
 
-/** A snapshot of a store, which has only samples, and no index of last values. */
-export type SnapshotView = Required<Pick<QueryView, "series" | "select">>;
-
 /** One reader's view of the stored series. */
 export interface StoredSeries {
   readonly source: SeriesSource;
@@ -118,7 +116,7 @@ export function storedSeriesOf(
     async snapshot(request) {
       const { afterMs, untilMs, lastOnly, memory, signal } = request;
       if (lastOnly || !("snapshot" in view)) return undefined;
-      return await view.snapshot?.({
+      return await view.snapshot({
         selectors: alternativesOf(request),
         range: rangeOf(afterMs, untilMs),
         hostIds,
@@ -140,7 +138,7 @@ function selectionsOf(request: SelectRequest): RangeSelection[] {
  * that has changed its protocol, and of rules, which continue under a new id every hour.
  */
 export class HostSeriesSource implements SeriesSource {
-  readonly #view: QueryView | SnapshotView;
+  readonly #view: QueryView | Querier;
   readonly #breathe: (signal?: AbortSignal) => Promise<void>;
   readonly #missing: Set<string>;
   readonly #now: () => number;
@@ -152,7 +150,7 @@ export class HostSeriesSource implements SeriesSource {
    * @param now - without it, the store's last values serve instant selectors of any age
    */
   constructor(
-    view: QueryView | SnapshotView,
+    view: QueryView | Querier,
     breathe: (signal?: AbortSignal) => Promise<void>,
     missing: Set<string>,
     hostIds?: readonly string[],
@@ -199,7 +197,7 @@ export class HostSeriesSource implements SeriesSource {
     }
     const counts: number[] = [];
     for (const probe of probes)
-      for await (const { runs } of this.#samples(probe))
+      for await (const { runs } of this.#view.select(probe))
         for (const run of runs) if (isListed(run.series)) counts.push(samplesIn(run));
     const mean = counts.reduce((sum, count) => sum + count, 0) / Math.max(counts.length, 1);
     return { series, samples: Math.round(series * mean), examples };
@@ -253,7 +251,8 @@ export class HostSeriesSource implements SeriesSource {
     hasLabels: boolean,
   ): Promise<SplitSeries> {
     const selectors = alternativesOf(request).map((matchers) => this.#selectorOf(matchers, request));
-    const found = known ?? (await sharedInstancesOfTargets(this.#view, selectors));
+    const view = this.#view;
+    const found = known ?? ("targets" in view ? await sharedInstancesOfTargets(view, selectors) : undefined);
     // Series that all take their `instance` from their host's id differ from each other.
     if (found === undefined && !hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
       return { instances: new Set() };
@@ -287,7 +286,7 @@ export class HostSeriesSource implements SeriesSource {
     const alternatives = alternativesOf(request);
     const usesLastValues = request.lastOnly && request.untilMs > this.#now() - lastValuesAgeMsMax;
     for (const [index, matchers] of alternatives.entries()) {
-      if (usesLastValues && "latest" in this.#view && this.#view.isLatestCostly !== true) {
+      if (usesLastValues && "latest" in this.#view && !this.#view.isLatestCostly) {
         yield* this.#selectLast(this.#view, matchers, request, shared);
         continue;
       }
@@ -295,7 +294,7 @@ export class HostSeriesSource implements SeriesSource {
         ...this.#selectorOf(matchers, request),
         ...(hostIds && { hostIds: [...hostIds].sort() }),
       };
-      for await (const host of this.#samples(selector)) {
+      for await (const host of this.#view.select(selector)) {
         if (host.targets !== undefined && alternatives.length === 1) shared.addAll(host.targets);
         const position = { selector: index, hostId: host.hostId };
         if (host.runs.some(isPartRun)) yield* this.#joined(host, selector, request, { shared, position });
@@ -309,7 +308,7 @@ export class HostSeriesSource implements SeriesSource {
    * that is newer than `untilMs`, and for hosts with histograms, whose parts may have latest values of different times.
    */
   async *#selectLast(
-    view: LatestSource,
+    view: Inventory,
     matchers: readonly Matcher[],
     request: SelectRequest,
     shared: SharedInstances,
@@ -317,7 +316,7 @@ export class HostSeriesSource implements SeriesSource {
     const { afterMs, untilMs, memory, signal } = request;
     const control = { breathe: () => this.#breathe(signal), ...(signal && { signal }) };
     const { startMs, endMs } = rangeOf(afterMs, untilMs);
-    if ("noteLosses" in this.#view) this.#view.noteLosses?.({ startMs, endMs });
+    if ("noteLosses" in this.#view) this.#view.noteLosses({ startMs, endMs });
     const unreadIds: string[] = [];
     const needsSamples = (sample: LatestSample): boolean =>
       sample.timestampMs > untilMs || (sample.timestampMs > afterMs && isHistogramPart(sample));
@@ -348,7 +347,7 @@ export class HostSeriesSource implements SeriesSource {
     }
     if (unreadIds.length === 0) return;
     const selector = this.#selectorOf(matchers, { afterMs, untilMs, memory, ...(signal && { signal }) });
-    for await (const host of this.#samples({ ...selector, hostIds: unreadIds })) {
+    for await (const host of this.#view.select({ ...selector, hostIds: unreadIds })) {
       if (host.runs.some(isPartRun))
         yield* this.#joined(host, selector, request, { shared, position: undefined });
       else yield* this.#samplesOf(host, shared, undefined);
@@ -397,7 +396,7 @@ export class HostSeriesSource implements SeriesSource {
     }
     if (reduced.size === 0) return whole;
     const matchers = [...(selector.matchers ?? []), onlyFloats];
-    for await (const again of this.#samples({
+    for await (const again of this.#view.select({
       ...selector,
       matchers,
       hostIds: [hostId],
@@ -407,10 +406,6 @@ export class HostSeriesSource implements SeriesSource {
       for (const run of again.runs) if (reduced.has(keyOf(run))) whole.push(run);
     }
     return whole;
-  }
-
-  #samples(selector: SampleSelector): AsyncIterable<HostRuns> {
-    return "read" in this.#view ? selectSamples(this.#view, selector) : this.#view.select(selector);
   }
 
   #selectorOf(

@@ -9,20 +9,21 @@ export function withReachableShards(source: QuerySource, shardOutageMs: () => nu
   return {
     view() {
       const view = source.view();
-      const select = view.select?.bind(view);
-      if (select === undefined || shardOutageMs() < failoverMs) return view;
+      if (shardOutageMs() < failoverMs) return view;
       const missing = new Set<string>();
       const partial = <Selector extends SeriesSelector>(selector: Selector): Selector => {
         missing.add("a shard of the store is unavailable");
         return { ...selector, skipsUnreachable: true };
       };
       // The other ways to read samples, and the division among brokers, need all shards.
-      const { shares: _, targets: __, labelValues: ___, ...rest } = view;
+      const { shares: _, ...rest } = view;
       return {
         ...rest,
+        targets: async () => undefined,
+        labelValues: async () => undefined,
         isLatestCostly: true,
         series: (selector) => view.series(partial(selector)),
-        select: (selector) => select(partial(selector)),
+        select: (selector) => view.select(partial(selector)),
         missing,
       };
     },

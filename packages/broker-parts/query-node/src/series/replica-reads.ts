@@ -29,15 +29,13 @@ export class ReplicaReads {
   /** Returns a view whose reads of samples may use replicas. */
   viewOf(view: OpenedShare["view"]): OpenedShare["view"] {
     const { lagMsMax: ageMsMax } = this;
-    if (ageMsMax === 0 || !("read" in view)) return view;
-    const select = view.select?.bind(view);
+    if (ageMsMax === 0) return view;
     return {
       ...view,
       get missing() {
         return view.missing;
       },
-      read: (request) => this.#noting(view.read({ ...request, ageMsMax })),
-      ...(select && { select: (selector) => this.#noting(select({ ...selector, ageMsMax })) }),
+      select: (selector) => this.#noting(view.select({ ...selector, ageMsMax })),
     };
   }
 

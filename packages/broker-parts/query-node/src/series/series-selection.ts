@@ -1,7 +1,13 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import { hostMatchers, PromqlError, parseSelector } from "@mon/promql";
-import type { QueryView } from "@mon/query";
-import { compileMatchers, type HostSeries, type Matcher, type Series, type SeriesSelector } from "@mon/store";
+import {
+  compileMatchers,
+  type HostSeries,
+  type Matcher,
+  type Series,
+  type SeriesLister,
+  type SeriesSelector,
+} from "@mon/store";
 import { ApiError } from "../api-error.ts";
 
 /** The number of series listed before yielding to the event loop. */
@@ -57,10 +63,7 @@ export class SeriesSelection {
   }
 
   /** Lists the series from the index. A host may come once for each branch. */
-  async *list(
-    view: Pick<QueryView, "series">,
-    scope: Omit<SeriesSelector, "matchers">,
-  ): AsyncGenerator<HostSeries> {
+  async *list(view: SeriesLister, scope: Omit<SeriesSelector, "matchers">): AsyncGenerator<HostSeries> {
     let listed = 0;
     for (const { matchers, isRepeat } of this.branches) {
       for await (const host of view.series({ ...scope, matchers })) {

@@ -1,6 +1,5 @@
 import { hostLabels } from "@mon/promql";
-import type { QueryView } from "@mon/query";
-import type { HostSeries, SeriesSelector } from "@mon/store";
+import type { HostSeries, QueryShortcuts, SeriesLister, SeriesSelector } from "@mon/store";
 import { wholeSeriesOf } from "@mon/store/internal";
 import type { Position, SplitSeries } from "./series-merger.ts";
 import { SharedInstances } from "./shared-instances.ts";
@@ -10,12 +9,12 @@ const seriesPerTurn = 10_000;
 
 /** Like {@link findSharedInstances}, without listing series. It may find further values. @returns undefined if the store cannot */
 export async function sharedInstancesOfTargets(
-  view: Pick<QueryView, "series" | "targets">,
+  view: SeriesLister & QueryShortcuts,
   selectors: readonly SeriesSelector[],
 ): Promise<SharedInstances | undefined> {
   const shared = new SharedInstances();
   for (const selector of selectors) {
-    const targets = await view.targets?.({ ...selector, isApproximate: true });
+    const targets = await view.targets({ ...selector, isApproximate: true });
     if (targets === undefined) return undefined;
     for (const target of targets) shared.add(target.hostId, target);
   }
@@ -24,7 +23,7 @@ export async function sharedInstancesOfTargets(
 
 /** Finds the shared instances among the selected series, from the index alone. */
 export async function findSharedInstances(
-  view: Pick<QueryView, "series">,
+  view: SeriesLister,
   selectors: readonly SeriesSelector[],
   breathe: () => Promise<void>,
 ): Promise<SharedInstances> {
@@ -36,7 +35,7 @@ export async function findSharedInstances(
 
 /** Finds the series that are stored in several pieces, from the index alone. It lists only the hosts that share an instance. */
 export async function findSplitSeries(
-  view: Pick<QueryView, "series">,
+  view: SeriesLister,
   selectors: readonly SeriesSelector[],
   shared: SharedInstances,
   breathe: () => Promise<void>,
@@ -61,7 +60,7 @@ export async function findSplitSeries(
 
 /** Whether any selected series has a stored `instance` label. */
 export async function hasInstanceLabels(
-  view: Pick<QueryView, "series">,
+  view: SeriesLister,
   selectors: readonly SeriesSelector[],
 ): Promise<boolean> {
   for (const { matchers = [], ...selector } of selectors) {
@@ -73,7 +72,7 @@ export async function hasInstanceLabels(
 }
 
 async function* listed(
-  view: Pick<QueryView, "series">,
+  view: SeriesLister,
   selectors: readonly SeriesSelector[],
   breathe: () => Promise<void>,
 ): AsyncGenerator<HostSeries & { readonly position: Position }> {

@@ -87,7 +87,7 @@ export class UnionReader {
   }
 
   /**
-   * Implements `MetricStore.select` for a cluster, with one streaming call to each member. If a member runs a release that cannot serve
+   * Implements `Querier.select` for a cluster, with one streaming call to each member. If a member runs a release that cannot serve
    * the call, the series are listed and each host is read on its own.
    *
    * @param catalogue - lists the series of all members
@@ -115,7 +115,7 @@ export class UnionReader {
     );
   }
 
-  /** Implements `MetricStore.read` for a cluster. Slices that are empty and complete are skipped. */
+  /** Implements `HostReader.read` for a cluster. Slices that are empty and complete are skipped. */
   read(request: UnionReadRequest): AsyncIterable<ColumnSlice> {
     return new HostReader(this.#deps, this.#options).read(request);
   }

@@ -1,5 +1,5 @@
 /** Before a query is divided, each member reports which of the selected hosts it has, with checksums of its copies. */
-import { blockMs, type MetricStore, type TimeRange } from "@mon/store";
+import { blockMs, type QueryShortcuts, type TimeRange } from "@mon/store";
 import type { RangeSelection } from "@mon/store/internal";
 import type { OfEpoch, PeerReply } from "../peer.ts";
 import type { ReplicaStore } from "../replica-store.ts";
@@ -26,7 +26,7 @@ export interface SurveyPeer {
   survey(request: SurveyRequest): Promise<PeerReply<Survey | undefined>>;
 }
 
-export type SurveyedStore = Pick<MetricStore, "targets"> & Pick<ReplicaStore, "checksums">;
+export type SurveyedStore = QueryShortcuts & Pick<ReplicaStore, "checksums">;
 
 /** A survey has to fit into one message. */
 const hostsMax = 100_000;
@@ -50,7 +50,7 @@ export async function surveyStore(
 ): Promise<Omit<Survey, "storeMark"> | undefined> {
   const found = new HostInstances();
   for (const selection of selections) {
-    const targets = await store.targets?.({ ...selection, signal, isApproximate: true });
+    const targets = await store.targets({ ...selection, signal, isApproximate: true });
     if (targets === undefined) return undefined;
     for (const target of targets) found.addTarget(target.hostId, target);
   }

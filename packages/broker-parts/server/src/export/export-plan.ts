@@ -1,7 +1,6 @@
 import { hostLabels, type Labels } from "@mon/promql";
-import type { QueryView } from "@mon/query";
 import { InstancePlaces, partitionByLabels, type SeriesSelection } from "@mon/query-node/internal-engine";
-import type { SeriesSelector } from "@mon/store";
+import type { SeriesLister, SeriesSelector } from "@mon/store";
 import { isHistogramPart, withoutPartLabel } from "@mon/store/internal";
 
 /** Some series of an export that are read together, one window of time after another. */
@@ -36,7 +35,7 @@ const noNames: ReadonlySet<string> = new Set();
  * @param mergesHosts - whether series with equal labels have to be read together, whichever hosts they are stored under
  */
 export async function* planExport(
-  view: Pick<QueryView, "series">,
+  view: SeriesLister,
   selection: SeriesSelection,
   { mergesHosts, signal }: { readonly mergesHosts: boolean; readonly signal: AbortSignal },
 ): AsyncGenerator<ExportPart> {
@@ -100,7 +99,7 @@ function* groupsOf(seriesOfHost: ReadonlyMap<string, number>): Generator<string[
 }
 
 async function* divided(
-  view: Pick<QueryView, "series">,
+  view: SeriesLister,
   whole: Omit<ExportPart, "seriesHeld">,
   scope: Omit<SeriesSelector, "matchers">,
 ): AsyncGenerator<ExportPart> {

@@ -3,7 +3,7 @@ import type { HistogramRun } from "@mon/promql/histograms";
 import { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal-parts";
 import type { QueryView } from "@mon/query";
 import type { SeriesSelection } from "@mon/query-node/internal-engine";
-import { type Series, selectSamples, seriesKey, type TimeRange } from "@mon/store";
+import { type Series, seriesKey, type TimeRange } from "@mon/store";
 import { isHistogramPart } from "@mon/store/internal";
 import { type ExportPart, planExport } from "./export-plan.ts";
 
@@ -101,7 +101,7 @@ export class ExportReader {
 
   /** Returns the length of the leading part of a range in which the part's hosts have no samples; 0 if the store cannot tell. */
   async #silentLengthMs({ hostIds }: ExportPart, range: TimeRange): Promise<number> {
-    const nextMs = await this.#view.nextSampleMs?.({
+    const nextMs = await this.#view.nextSampleMs({
       range,
       signal: this.#read.signal,
       ...(hostIds && { hostIds }),
@@ -137,7 +137,7 @@ export class ExportReader {
     let held = 0;
     for (const { matchers, isRepeat } of selection.branches) {
       const selector = { matchers, range, signal, ...(hostIds && { hostIds }) };
-      for await (const { hostId, runs, missing } of selectSamples(this.#view, selector)) {
+      for await (const { hostId, runs, missing } of this.#view.select(selector)) {
         this.#report(missing);
         let samples = 0;
         const whole: Iterable<JoinedRun> = runs.some(({ series }) => isHistogramPart(series))

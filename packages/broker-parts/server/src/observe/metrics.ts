@@ -8,19 +8,19 @@ import {
   addGauge,
   addGauges,
 } from "@mon/runtime";
-import type { MetricStore, StoreStats } from "@mon/store";
+import type { StatsReporter, StoreStats } from "@mon/store";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import type { CertificateFacts } from "../health/facts.ts";
 import type { Lifecycle } from "../lifecycle.ts";
 import type { Telemetry } from "./telemetry.ts";
 
 /** The sources of the metrics. */
-export interface MetricSources {
+export interface Inventorys {
   readonly intake: Intake;
   readonly budget: ByteBudget;
-  readonly store: MetricStore;
+  readonly store: StatsReporter;
   /** Replaces the statistics of the store, to add the recorded losses. */
-  readonly stats?: MetricStore["stats"];
+  readonly stats?: StatsReporter["stats"];
   readonly watchHub: WatchHub;
   readonly telemetry: Telemetry;
   readonly lifecycle: Pick<Lifecycle, "health">;
@@ -32,7 +32,7 @@ export interface MetricSources {
 }
 
 /** The broker's metrics for Prometheus, with the prefix `mon_`, and those of the process with their usual names. */
-export function createMetrics(sources: MetricSources): Registry {
+export function createMetrics(sources: Inventorys): Registry {
   const { intake, budget, store, watchHub, telemetry, lifecycle } = sources;
   const registry = new Registry();
   // The monitor of prom-client cannot be turned off, so it samples once a day.

@@ -260,7 +260,7 @@ function isInstance({ name }: Label): boolean {
 async function addInstances(call: Call, values: Set<string>): Promise<boolean> {
   const view = call.deps.source.view();
   for (const selector of selectorsOf(call)) {
-    const targets = await view.targets?.(selector);
+    const targets = await view.targets(selector);
     if (targets === undefined) return false;
     for (const { hostId, labels } of targets) values.add(labels.find(isInstance)?.value || hostId);
     values.delete(noInstance);
@@ -276,7 +276,7 @@ async function addIndexed(call: Call, label: string, values: Set<string>): Promi
   // A member without an index lists the series, and these matchers keep that list short.
   const narrowing = label === "__name__" ? [] : [having(label), onlyListed];
   for (const { matchers, ...selector } of selectorsOf(call)) {
-    const found = await view.labelValues?.(label, { ...selector, matchers: [...matchers, ...narrowing] });
+    const found = await view.labelValues(label, { ...selector, matchers: [...matchers, ...narrowing] });
     if (found === undefined) return false;
     for (const value of found) values.add(value);
   }

@@ -15,7 +15,7 @@ export async function answerQuery(call: Call, at: number | QueryRange): Promise<
   // The cache holds results for the default look-back only, and would hide the cost that `stats` asks for.
   const known =
     typeof at !== "number" && results.isEnabled && lookBackMs === undefined && !hasStats
-      ? lookUpRange(results, view.changes ?? (await view.askChanges?.(signal)), query, at, view.lossIds)
+      ? lookUpRange(results, await view.askChanges(signal), query, at, view.lossIds)
       : undefined;
   const cacheBytesMax = known?.isComplete === false ? results.resultBytesMax : 0;
   const input = { query, at, limit, lookBackMs, cachedSteps: known?.steps ?? 0, cacheBytesMax };

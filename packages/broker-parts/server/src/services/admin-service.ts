@@ -14,7 +14,7 @@ import {
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
 import { residentMemoryBytes } from "@mon/runtime/internal";
-import type { MetricStore, StoreStats } from "@mon/store";
+import type { CompleteStore, StatsReporter, StoreStats } from "@mon/store";
 import { unlistedHostsRequest } from "@mon/store/internal";
 import type { AlertFacts, LimitedHostFacts, MemoryFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";
@@ -25,9 +25,9 @@ import type { Telemetry } from "../observe/telemetry.ts";
 
 /** The store as the status shows it. The store may be replaced while the broker runs. */
 export interface StoreStatus {
-  readonly store: MetricStore;
+  readonly store: CompleteStore;
   /** Replaces the statistics of the store, to add the recorded losses. */
-  readonly stats?: MetricStore["stats"];
+  readonly stats?: StatsReporter["stats"];
   /** The store's location. */
   readonly location: string;
   /** Lists the store's servers; empty for an embedded store. */

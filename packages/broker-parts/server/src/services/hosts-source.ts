@@ -1,7 +1,7 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import { Labels, type SelectRequest, type SeriesSamples, type SeriesSource } from "@mon/promql";
 import { type LatestRequest, type QueryView, queryLatest } from "@mon/query";
-import { compileMatchers, type HostLatest, type LatestSample, type Series, selectSamples } from "@mon/store";
+import { compileMatchers, type HostLatest, type LatestSample, type Series } from "@mon/store";
 
 /** A temporary label that carries the host id through PromQL, which does not expose it otherwise. */
 export const hostLabel = "mon_host_id";
@@ -96,7 +96,7 @@ export class HostsSource implements SeriesSource {
   }: SelectRequest): AsyncGenerator<SeriesSamples[]> {
     const range = { startMs: Math.floor(afterMs) + 1, endMs: Math.floor(untilMs) };
     const selector = { hostIds: this.#hostIds, matchers, range, reduction, ...(signal && { signal }) };
-    for await (const { hostId, runs } of selectSamples(this.#view, selector)) {
+    for await (const { hostId, runs } of this.#view.select(selector)) {
       for (const { timestampsMs } of runs) this.#seen(hostId, timestampsMs.at(-1) ?? 0);
       yield runs.map(({ series, ...samples }) => ({ ...samples, labels: labelsOf(hostId, series) }));
     }

@@ -1,14 +1,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Backoff } from "@mon/base";
 import type { Logger } from "@mon/runtime";
-import { type MetricStore, StoreError } from "@mon/store";
+import { type MetadataAppender, StoreError } from "@mon/store";
 
 /** The metadata that a host sends when it registers. */
 type Metadata = Readonly<Record<string, string>>;
 
 /** Dependencies of {@link MetadataWriter}. */
 export interface MetadataWriterDeps {
-  readonly store: Pick<MetricStore, "setMetadata">;
+  readonly store: MetadataAppender;
   readonly logger: Logger;
   /** Maximum number of hosts with pending metadata; by default 10,000. Metadata of further hosts is refused. */
   readonly hostsMax?: number;

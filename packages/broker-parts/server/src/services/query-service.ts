@@ -179,7 +179,7 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, query: 
       ageMsMax: request.ageMsMax,
       ...(aggregation !== undefined && { aggregation }),
     },
-    { signal, breathe: () => nextQueryTurn(signal), samplesMax, batchBytesMax, selects: true },
+    { signal, breathe: () => nextQueryTurn(signal), samplesMax, batchBytesMax },
   );
   while (true) {
     const next = await slices.next();

@@ -1,5 +1,5 @@
 import { setTimeout as delay, setImmediate } from "node:timers/promises";
-import { type MetricStore, selectUsage } from "@mon/store";
+import type { UsageReader } from "@mon/store";
 import type { MemoryFacts } from "../health/facts.ts";
 import { type ForecastRules, RetentionForecast } from "./retention-forecast.ts";
 
@@ -7,7 +7,7 @@ import { type ForecastRules, RetentionForecast } from "./retention-forecast.ts";
 export interface MemoryOutlookDeps {
   /** Lists the primaries of the store; none for an embedded store. A `bytesMax` of 0 means no limit. */
   readonly servers: () => Promise<MemoryFacts["servers"]>;
-  readonly store: Pick<MetricStore, "series" | "read" | "usage">;
+  readonly store: UsageReader;
   readonly retention: () => ForecastRules;
   readonly now: () => number;
   readonly monotonicNow: () => number;
@@ -83,7 +83,7 @@ export class MemoryOutlook {
   async #addSeries(forecast: RetentionForecast): Promise<void> {
     const { store, now, draining } = this.#deps;
     const signal = AbortSignal.any([draining, AbortSignal.timeout(forecastMsMax)]);
-    const hosts = selectUsage(store, { matchers: [], atMs: Math.round(now()), signal });
+    const hosts = store.usage({ matchers: [], atMs: Math.round(now()), signal });
     for await (const { hostId, series: all, recentMs } of hosts) {
       for (const { series, bytes, recentSamples, packedBytes = 0, packedMs = 0 } of all) {
         const samplesPerSecond = recentSamples === 0 ? 0 : (1_000 * recentSamples) / recentMs;

@@ -1,7 +1,13 @@
 import { hostLabels, type Labels } from "@mon/promql";
-import type { QueryView } from "@mon/query";
 import { InstancePlaces, matchersForValues, SeriesSelection } from "@mon/query-node/internal-engine";
-import { LabelTally, type Matcher, type Series, type TimeRange } from "@mon/store";
+import {
+  LabelTally,
+  type Matcher,
+  type QueryShortcuts,
+  type Series,
+  type SeriesLister,
+  type TimeRange,
+} from "@mon/store";
 import { isPastRuleHost, partLabel, wholeSeriesOf } from "@mon/store/internal";
 import { largestOf } from "./largest.ts";
 
@@ -22,13 +28,12 @@ const handOverMs = 300_000;
  * may have the labels of another are compared.
  */
 export async function countSeries(
-  view: Pick<QueryView, "series" | "labelCounts">,
+  view: SeriesLister & QueryShortcuts,
   { selectors, range, nowMs, signal }: CountRequest,
 ): Promise<LabelTally> {
   const selection = new SeriesSelection(selectors);
   const scope = { signal, ...(range && { range }) };
-  const indexed =
-    selectors.length === 0 && range === undefined ? await view.labelCounts?.(signal) : undefined;
+  const indexed = selectors.length === 0 && range === undefined ? await view.labelCounts(signal) : undefined;
   // The index counts each part of a native histogram.
   const counts = indexed?.tally.byLabel.has(partLabel) ? undefined : indexed;
   const tally = counts?.tally ?? new LabelTally();

@@ -1,5 +1,4 @@
-import type { QueryView } from "@mon/query";
-import type { HostUsage, Matcher } from "@mon/store";
+import type { HostUsage, Matcher, SeriesLister } from "@mon/store";
 
 /** A series counts at a time if it has a sample in this period before it. */
 const activeMs = 600_000;
@@ -9,7 +8,7 @@ const activeMs = 600_000;
  * only for today and yesterday, but list the series of any range.
  */
 export async function* usageAt(
-  view: Pick<QueryView, "series">,
+  view: SeriesLister,
   selector: { readonly matchers: readonly Matcher[]; readonly signal: AbortSignal },
   atMs: number,
   period: "before" | "after",

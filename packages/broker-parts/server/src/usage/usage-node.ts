@@ -2,7 +2,7 @@ import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import type { UsageService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
 import type { MemberGate } from "@mon/rpc/internal";
-import { type MetricStore, selectUsage } from "@mon/store";
+import type { UsageReader } from "@mon/store";
 import type { LimitedHostFacts } from "../health/facts.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import { LimitCauses, type LimitCausesDeps, limitedHostsMax } from "./limit-causes.ts";
@@ -14,7 +14,7 @@ import { addUsagePeerService, type OwnUsage, type UsageCluster, UsagePeers } fro
 export interface UsageNodeDeps extends Omit<LimitCausesDeps, "source"> {
   readonly queries: QueryDeps;
   /** This broker's own store. */
-  readonly store: Pick<MetricStore, "series" | "read" | "usage">;
+  readonly store: UsageReader;
   /** Returns the current retention. Without it the usage has no forecast. */
   readonly retention?: () => ForecastRules;
   /** Undefined for a standalone broker. */
@@ -32,7 +32,7 @@ export class UsageNode {
     const causes = new LimitCauses({ log, source: queries.source, monotonicNow });
     this.#queries = queries;
     this.#retention = retention;
-    this.#own = { usage: (selector) => selectUsage(store, selector), limitedHosts: () => causes.list() };
+    this.#own = { usage: (selector) => store.usage(selector), limitedHosts: () => causes.list() };
     this.#peers = cluster && new UsagePeers(cluster);
   }
 

@@ -9,6 +9,7 @@ import {
   scheduledFiles,
   scheduledName,
 } from "@mon/backup-storage";
+import type { PartitionExporter } from "@mon/store";
 import {
   BackupError,
   type BackupSource,
@@ -127,7 +128,7 @@ export class BackupDirectory {
 
   /** Like {@link add}, but writes only what has changed or was damaged since the last backup. The file appears after all its parts. */
   async addIncremental(
-    store: BackupSource,
+    store: BackupSource & PartitionExporter,
     options: CreateBackupOptions & PartCheck & { readonly partBytes?: number },
     known: readonly string[] = [],
   ): Promise<AddedBackup> {

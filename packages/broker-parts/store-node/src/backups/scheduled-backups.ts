@@ -1,6 +1,7 @@
 import { type BackupStorage, membershipOf } from "@mon/backup-storage";
 import { backoffMs, type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
+import type { PartitionExporter } from "@mon/store";
 import { type BackupSource, type BackupVersion, createBackup } from "@mon/store/backup";
 import { Counter, Gauge, type Registry } from "prom-client";
 import { type AddedBackup, BackupDirectory, type BackupFacts } from "./backup-directory.ts";
@@ -19,7 +20,7 @@ export interface BackupSchedule {
 
 /** What scheduled backups work with. */
 export interface ScheduledBackupsDeps {
-  readonly store: BackupSource;
+  readonly store: BackupSource & PartitionExporter;
   /** Returns what a backup includes in addition to the store. */
   readonly saveState: (signal: AbortSignal) => Promise<SavedState>;
   /** Opens the destination. The signal aborts when the schedule stops. */

@@ -1,12 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import {
-  baseRuleHostId,
-  type HostSeries,
-  type Series,
-  type SeriesUsage,
-  selectUsage,
-  seriesKey,
-} from "@mon/store";
+import { baseRuleHostId, type HostSeries, type Series, type SeriesUsage, seriesKey } from "@mon/store";
 import { withoutPartLabel } from "@mon/store/internal";
 import { type RetentionPolicy, seriesRetentionOf } from "./policy.ts";
 import { oldestBlocksOf, type Survey, type SurveyedStore } from "./survey.ts";
@@ -114,7 +107,7 @@ async function measure(
     signal: AbortSignal.timeout(stepMsMax),
   };
   const measured: StoredSeries[] = [];
-  for await (const { hostId, series } of selectUsage(store, selector))
+  for await (const { hostId, series } of store.usage(selector))
     for (const one of series) measured.push({ hostId, ...one });
   return measured;
 }

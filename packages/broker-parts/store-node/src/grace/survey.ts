@@ -1,8 +1,16 @@
-import { blockMs, type HostEntry, type MetricStore, type Partition } from "@mon/store";
+import {
+  blockMs,
+  type HostEntry,
+  type Inventory,
+  type Partition,
+  type PartitionLister,
+  type StatsReporter,
+  type UsageReader,
+} from "@mon/store";
 import { dataRetentionOf, hostRetentionOf, type RetentionPolicy, retentionsOf } from "./policy.ts";
 
 /** What a survey reads of a store. */
-export type SurveyedStore = Pick<MetricStore, "partitions" | "hosts" | "stats" | "series" | "read" | "usage">;
+export type SurveyedStore = PartitionLister & Inventory & StatsReporter & UsageReader;
 
 /** How old the data in a store is. */
 export interface Survey {

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { BrokerConfig } from "@mon/config";
 import { makeDirectory, writeDurably } from "@mon/runtime";
-import type { Loss } from "@mon/store";
+import { type Loss, MemoryStore } from "@mon/store";
 import { LossLedger } from "@mon/store/internal";
 
 /** The file `losses.json`, which exists from the first loss on. It is outside the store, so that it outlasts a migration. */
@@ -23,7 +23,7 @@ export function lossFile({ dataDir, store }: BrokerConfig): {
 
 /** Adds a loss to the file of a broker that is not running. @throws if the file cannot be written */
 export function recordLossOffline(config: BrokerConfig, loss: Loss): void {
-  const noStore = { store: {}, storeId: () => "", isReplicated: false };
+  const noStore = { store: new MemoryStore(), storeId: () => "", isReplicated: false };
   const ledger = new LossLedger({ ...lossFile(config), ...noStore, brokerId: config.nodeId, now: Date.now });
   ledger.load();
   ledger.add(loss);

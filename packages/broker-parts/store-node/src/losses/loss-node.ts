@@ -5,13 +5,11 @@ import type { ConnectRouter } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
 import type { MemberGate } from "@mon/rpc/internal";
 import { type Logger, Recurring } from "@mon/runtime";
-import type { ChangeLog, MetricStore, Partition, StoreStats } from "@mon/store";
+import type { ChangeLog, CompleteStore, Partition, PartitionExporter, StoreStats } from "@mon/store";
 import type { BackupSource } from "@mon/store/backup";
 import {
   distinctReasons,
-  exportChunks,
   extentOf,
-  fingerprintsOf,
   LossLedger,
   type LossRecord,
   lossWithoutCopies,
@@ -48,9 +46,9 @@ const lastStampMsMax = 500;
 export class LossNode {
   readonly ledger: LossLedger;
   /** The store as backups read it: it lacks what the ledger says. */
-  readonly backupSource: BackupSource;
+  readonly backupSource: BackupSource & PartitionExporter;
   readonly #deps: LossNodeDeps;
-  readonly #store: MetricStore;
+  readonly #store: CompleteStore;
   readonly #lastStore: StoreIdFile;
   readonly #runId = randomBytes(8).toString("hex");
   readonly #stamps: StoreStamps;
@@ -100,8 +98,8 @@ export class LossNode {
       },
       partitions: () => store.partitions(),
       exportPartition: (partition) => store.exportPartition(partition),
-      exportChunks: (partitions) => exportChunks(store, partitions),
-      fingerprints: (partitions) => fingerprintsOf(store, partitions),
+      exportChunks: (partitions) => store.exportChunks(partitions),
+      fingerprints: (partitions) => store.fingerprints(partitions),
       hosts: (request) => store.hosts(request),
       async lossRecords(foundSinceMs) {
         // Redis may have lost data since its last periodic check, and the backup would then count as complete.

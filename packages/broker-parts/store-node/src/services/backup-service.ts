@@ -10,7 +10,7 @@ import {
   stopping,
 } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
-import { Expiry, StoreError } from "@mon/store";
+import { Expiry, type PartitionExporter, StoreError } from "@mon/store";
 import {
   type BackupCounts,
   BackupError,
@@ -35,7 +35,7 @@ import { lossMessage } from "./loss-service.ts";
 export interface BackupDeps {
   readonly identity: BrokerIdentity;
   /** What is backed up. */
-  readonly store: BackupSource;
+  readonly store: BackupSource & PartitionExporter;
   readonly losses: LossNode;
   /** What is restored into. */
   readonly target: RestoreTarget;
