@@ -7,6 +7,7 @@ import { agreedAlerts } from "@mon/shared-state/internal";
 import { clusterForAlerts } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
+import { foreignRules } from "./ingestion.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Queries } from "./queries.ts";
 
@@ -20,8 +21,8 @@ interface AlertsDeps extends Core {
 export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
   const { config, cluster, clock, logger, fileOf } = context;
   const { time, health, storage, hosts, queries, metrics, portNames } = deps;
-  const { intake, foreign, keepsNames } = deps.ingestion;
-  const { submit, submitHistograms } = intake.forProtocol(foreign.rules, false);
+  const { intake, keepsNames } = deps.ingestion;
+  const { submit, submitHistograms } = intake.forProtocol({ rules: { ...foreignRules }, isCounted: false });
   const source = withReachableShards(storage.source, () => health.readiness.shardOutageMs);
   const node = new AlertNode({
     config,

@@ -16,7 +16,7 @@ export function composeCanary({ config, inForce, logger }: Context, deps: Canary
   return new Canary({
     brokerId: config.nodeId,
     // An operator's rules for all metrics must not reject or rename the sample, and the counters of senders leave it out.
-    submit: ingestion.intake.forProtocol({ ranges: [], units: [] }, false).submit,
+    submit: ingestion.intake.forProtocol({ rules: { ranges: [], units: [] }, isCounted: false }).submit,
     query: async (hostId, expression, atMs) =>
       await evaluateRule(queries.deps, await openHostSeries(storage.source, hostId), expression, atMs),
     shards: () => storage.storeNode.redis?.shards ?? [],

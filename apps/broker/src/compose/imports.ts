@@ -7,6 +7,7 @@ import type { BulkLimits, Routes } from "@mon/rpc";
 import { Kind } from "@mon/store";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
+import { foreignRules } from "./ingestion.ts";
 import { createProtocolWrites, type ProtocolWrites } from "./protocol-writes.ts";
 
 /** The APIs that import historical data: VictoriaMetrics's import API, and the service that `monctl import` calls. */
@@ -25,14 +26,17 @@ const elementsMax = 500_000;
 export function composeImports({ inForce }: Context, { time, health, storage, ingestion }: Core): Imports {
   const { correctedClock } = time;
   const { draining } = health.lifecycle;
-  const activity = createProtocolWrites("import", ingestion.history, ingestion.intake.rejected);
-  const { submit, submitTables, submitHistograms, rejected } = activity;
+  // An import limits its batches by their bytes, and its readers have already converted the timestamps.
+  const history = {
+    rules: { ...foreignRules, samplesMax: 1_000_000, exactTimestamps: true },
+    isHistory: true,
+  };
+  const activity = createProtocolWrites("import", ingestion.intake, history);
+  const { intake, rejected } = activity;
   const bufferBytesMax = Math.min(33_554_432, getHeapStatistics().heap_size_limit / 32);
   const shared = { bufferBytesMax, clock: correctedClock, draining, haPairs: ingestion.haPairs };
   const importer = new Importer({
-    submit,
-    submitTables,
-    submitHistograms,
+    intake,
     describe: ingestion.descriptions.describe,
     ...shared,
   });
@@ -48,8 +52,7 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
     service: createImportService({
       importer,
       dryRunImporter: new Importer({
-        submit: ingestion.history.check,
-        submitHistograms: ingestion.history.checkHistograms,
+        intake: ingestion.intake.forProtocol({ ...history, isDryRun: true }),
         describe: () => {},
         ...shared,
       }),

@@ -1,7 +1,7 @@
 import { membersWithout } from "@mon/cluster";
 import { safeDefaultsSince } from "@mon/cluster/internal";
 import type { HostNode } from "@mon/host-watch";
-import { ByteBudget, type HistoryIntake, Intake, type ProtocolIntake } from "@mon/intake";
+import { ByteBudget, Intake, type IntakeRules } from "@mon/intake";
 import { HaNode } from "@mon/prometheus/internal-ha";
 import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
@@ -17,10 +17,6 @@ import type { Time } from "./time.ts";
 /** The parts that validate and batch the reports of all protocols, and record their metadata. */
 export interface Ingestion {
   readonly intake: Intake;
-  /** A view of the intake with the validation rules of Prometheus and OpenTelemetry. */
-  readonly foreign: ProtocolIntake;
-  /** A view of the intake for imported historical data. */
-  readonly history: HistoryIntake;
   /** Limits the bytes in flight from callers. */
   readonly budget: ByteBudget;
   /** Limits the writes that hold a part of `budget` while the CPU of a cluster's member is saturated. */
@@ -37,7 +33,12 @@ export interface Ingestion {
 }
 
 /** NaN and the infinities have a meaning in Prometheus and OpenTelemetry, and names and repeats are accepted as in Prometheus 3. */
-const foreignRules = { nan: "keep", infinite: "keep", utf8Names: true, exactRepeats: true } as const;
+export const foreignRules: Partial<IntakeRules> = {
+  nan: "keep",
+  infinite: "keep",
+  utf8Names: true,
+  exactRepeats: true,
+};
 
 interface IngestionDeps {
   readonly time: Time;
@@ -92,9 +93,6 @@ export function composeIngestion(
   return {
     intake,
     labelChange,
-    foreign: intake.forProtocol(foreignRules),
-    // An import limits its batches by their bytes, and its readers have already converted the timestamps.
-    history: intake.forHistory({ ...foreignRules, samplesMax: 1_000_000, exactTimestamps: true }),
     // A standalone broker has no heartbeats to protect, so it queues a burst instead of refusing it.
     budget: new ByteBudget(budgetsOf(config).agents, cluster && shedder),
     shedder,

@@ -1,9 +1,10 @@
 import {
   createCounters,
+  type Intake,
   type IntakeCounters,
   type ProtocolIntake,
+  type ProtocolOptions,
   type RejectionDetail,
-  type RejectionLog,
 } from "@mon/intake";
 import { RollingLatency } from "@mon/runtime";
 
@@ -13,38 +14,23 @@ export interface ProtocolWrites {
   readonly counters: IntakeCounters;
   /** The durations of its requests. */
   readonly latency: RollingLatency;
-  readonly submit: ProtocolIntake["submit"];
-  readonly slots?: ProtocolIntake["slots"] | undefined;
-  readonly submitTables: ProtocolIntake["submitTables"];
-  readonly submitHistograms: ProtocolIntake["submitHistograms"];
+  readonly intake: ProtocolIntake;
   /** Records what the protocol rejects before it reaches the intake. */
   readonly rejected: (cause: string, count: number, detail?: RejectionDetail) => void;
 }
 
 export function createProtocolWrites(
   protocol: string,
-  intake: ProtocolIntake,
-  log: RejectionLog,
+  intake: Intake,
+  options: ProtocolOptions,
 ): ProtocolWrites {
   const counters = createCounters();
-  const { slots, submitTables, submitHistograms } = intake;
   return {
     counters,
     latency: new RollingLatency(),
-    submit: (reports, mayReportFor, _counters, sender) =>
-      intake.submit(reports, mayReportFor, counters, sender),
-    slots: slots && {
-      dictionaryOf: slots.dictionaryOf,
-      submit: (reports, mayReportFor, _counters, sender) =>
-        slots.submit(reports, mayReportFor, counters, sender),
-    },
-    submitTables:
-      submitTables &&
-      ((tables, mayReportFor, _counters, sender) => submitTables(tables, mayReportFor, counters, sender)),
-    submitHistograms:
-      submitHistograms &&
-      ((series, mayReportFor, _counters, sender) => submitHistograms(series, mayReportFor, counters, sender)),
-    rejected: (cause, count, detail = { message: "" }) => log.record(cause, count, { ...detail, protocol }),
+    intake: intake.forProtocol({ ...options, counters }),
+    rejected: (cause, count, detail = { message: "" }) =>
+      intake.rejected.record(cause, count, { ...detail, protocol }),
   };
 }
 

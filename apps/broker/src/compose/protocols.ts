@@ -13,6 +13,7 @@ import { type CallerServices, MonitorHandlers } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import { composeImports } from "./imports.ts";
+import { foreignRules } from "./ingestion.ts";
 import { createProtocolWrites, type ProtocolWrites, timed } from "./protocol-writes.ts";
 
 /** The protocols by which reports arrive: mon's own, Prometheus remote write, OTLP, and imports. */
@@ -32,23 +33,20 @@ const writeElementsMax = 1_000_000;
 
 export function composeProtocols(context: Context, core: Core): Protocols {
   const { health, ingestion, hosts } = core;
-  const { intake, foreign, budget, descriptions, samplesMax, keepsNames, haPairs } = ingestion;
+  const { intake, budget, descriptions, samplesMax, keepsNames, haPairs } = ingestion;
   const activity = {
-    remote_write: createProtocolWrites("remote_write", foreign, intake.rejected),
-    otlp: createProtocolWrites("otlp", foreign, intake.rejected),
+    remote_write: createProtocolWrites("remote_write", intake, { rules: foreignRules }),
+    otlp: createProtocolWrites("otlp", intake, { rules: foreignRules }),
   };
-  const writesBy = ({ submit, slots, submitTables, submitHistograms, rejected }: ProtocolWrites) => ({
-    rejected,
+  const writesBy = (writes: ProtocolWrites) => ({
+    intake: writes.intake,
+    rejected: writes.rejected,
     draining: health.lifecycle.draining,
     budget,
     samplesMax,
     bodyBytesMax: writeBytesMax,
     describe: descriptions.describe,
     keepsNames,
-    submit,
-    slots,
-    submitTables,
-    submitHistograms,
   });
   const otlpWrites = { ...writesBy(activity.otlp), elementsMax: writeElementsMax };
   const otlpPeers = context.cluster && new WriterPeers(context.cluster.peers, health.lifecycle.draining);
@@ -89,14 +87,14 @@ export function composeProtocols(context: Context, core: Core): Protocols {
 function createMonitorHandlers(context: Context, { time, health, ingestion, hosts }: Core): MonitorHandlers {
   const { inForce, identity, cluster } = context;
   const { correctedClock, clockCheck } = time;
-  const { intake, foreign, budget, metadataWriter, telemetry, samplesMax } = ingestion;
+  const { intake, budget, metadataWriter, telemetry, samplesMax } = ingestion;
   const senders = new Senders();
   const judges = {
     "same machine": clockCheck.judgeOf("same machine"),
     elsewhere: clockCheck.judgeOf("elsewhere"),
   };
   return new MonitorHandlers({
-    scrapeProtocol: foreign,
+    scrapeIntake: intake.forProtocol({ rules: foreignRules }),
     identity,
     intake,
     budget,

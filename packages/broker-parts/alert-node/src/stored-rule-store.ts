@@ -20,7 +20,7 @@ export interface StoredRuleStoreDeps {
   /** Stores reports without filtering out NaN or infinite values. */
   readonly submit: (reports: readonly PlainReport[]) => Promise<Outcome>;
   /** Without it, a rule fails if its result has native histograms. */
-  readonly submitHistograms?: ProtocolIntake["submitHistograms"];
+  readonly submitHistograms?: ProtocolIntake["submitHistograms"] | undefined;
   /** Whether names are stored as the rules give them. By default they are translated. */
   readonly keepsNames?: (() => boolean) | undefined;
   /** Awaited before a partial result is returned. */

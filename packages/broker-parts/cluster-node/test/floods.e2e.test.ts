@@ -53,7 +53,7 @@ class CrowdedBroker {
   async flood(signal: AbortSignal): Promise<void> {
     const timestampMs = BigInt(startMs);
     const report = (value: number) =>
-      this.#intake.submit(
+      this.#intake.native.submit(
         hosts.map((hostId) =>
           toBinary(
             ReportSchema,

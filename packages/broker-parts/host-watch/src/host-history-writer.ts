@@ -10,7 +10,7 @@ import { codeOfReason } from "./host-reasons.ts";
 export interface HostHistoryWriterDeps {
   /** The broker's id, which is the host id that the samples are reported under. */
   readonly nodeId: string;
-  readonly intake: () => Pick<Intake, "submit">;
+  readonly intake: () => Pick<Intake, "native">;
   /** Used to look up how many series the broker's own id has. */
   readonly source: () => QuerySource;
   readonly logger: Logger;
@@ -102,7 +102,7 @@ export class HostHistoryWriter {
       }
     }
     // Each report is submitted as its own batch, because together they may exceed the intake's batch limit.
-    const outcomes = await Promise.all(reports.map((report) => intake().submit([report])));
+    const outcomes = await Promise.all(reports.map((report) => intake().native.submit([report])));
     const lost = outcomes.filter(({ refusals, rejections }) => refusals.length + rejections.length > 0);
     if (lost.length > 0) logger.warn({ reports: lost.length }, "could not store all of the hosts' history");
   }

@@ -43,7 +43,7 @@ export interface HostNodeDeps extends Pick<HostWatchDeps, "isUnscraped"> {
   readonly file: string | undefined;
   readonly store: HostLister;
   /** The intake, which stores the hosts' history and provides the log of recent rejections. */
-  readonly intake: () => Pick<Intake, "submit"> & Partial<Pick<Intake, "rejected">>;
+  readonly intake: () => Pick<Intake, "native"> & Partial<Pick<Intake, "rejected">>;
   readonly source: QuerySource;
   /** The time of a host's last heartbeat to this broker; 0 without any. */
   readonly liveness: { lastHeartbeatMs(hostId: string): number };

@@ -30,7 +30,7 @@ it.each([
     };
     const writer = new HostHistoryWriter({
       nodeId: "b1",
-      intake: () => ({ submit }) as unknown as Intake,
+      intake: () => ({ native: { submit } }) as unknown as Intake,
       source: () => source,
       logger: createLogger("test", "fatal"),
       seriesMax,

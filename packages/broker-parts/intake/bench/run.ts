@@ -67,7 +67,7 @@ const all: readonly Case[] = [
   {
     name: "submit/stored-at-once",
     reports: canonical,
-    run: async (reports) => (await intake.submit(atAnotherTime(reports))).reportsStored,
+    run: async (reports) => (await intake.native.submit(atAnotherTime(reports))).reportsStored,
   },
 ];
 const cases = all.filter(({ name }) => filter.test(name));

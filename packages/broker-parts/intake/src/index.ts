@@ -28,13 +28,11 @@ export type {
 export { HostNames, hostLabelNames } from "./host-names.ts";
 export type { HostLookup } from "./instance-guard.ts";
 export {
-  type HistoryIntake,
   Intake,
   type IntakeDeps,
   type IntakeOptions,
   type IntakeQueue,
   type IntakeRoutes,
-  type ProtocolIntake,
 } from "./intake.ts";
 export { type LimitedSeries, LimitedSeriesLog } from "./limited-series.ts";
 export {
@@ -47,6 +45,7 @@ export {
 export type { Outcome, Refusal } from "./outcome.ts";
 export type { PlainLabel, PlainReport, PlainSample, PlainText, TextRange } from "./plain-report.ts";
 export { type OpenTelemetryMetric, prometheusLabel, prometheusName } from "./prometheus-name.ts";
+export type { ProtocolIntake, ProtocolOptions, SubmitOptions } from "./protocol-intake.ts";
 export type { Reason, Rejection } from "./reason.ts";
 export type { CheckedSender, RejectionDetail, RejectionEntry, Sender } from "./rejection-entry.ts";
 export { RejectionLog } from "./rejection-log.ts";

@@ -14,7 +14,7 @@ import { Batcher, type BatcherOptions, defaultBatcherOptions } from "./batcher.t
 import type { Collisions } from "./collisions.ts";
 import { attachColumns } from "./columns/attach-columns.ts";
 import type { SampleTable } from "./columns/sample-table.ts";
-import { submitAsReports, submitTables } from "./columns/submit-tables.ts";
+import { submitTables } from "./columns/submit-tables.ts";
 import { countHistograms, countOutcome, createCounters, type IntakeCounters } from "./counters.ts";
 import { Deduplicator, hashOf, type RepeatKey, repeatKeyOf } from "./deduplicator.ts";
 import { FragmentWrite } from "./fragment-write.ts";
@@ -26,12 +26,10 @@ import { assertIntegers } from "./integer-bounds.ts";
 import { LimitedSeriesLog } from "./limited-series.ts";
 import { logOutcome, logQueuedWrite } from "./log-outcome.ts";
 import type { Outcome } from "./outcome.ts";
-import type { PlainReport } from "./plain-report.ts";
-import type { CheckedSender } from "./rejection-entry.ts";
+import type { ProtocolIntake, ProtocolOptions, SubmitOptions } from "./protocol-intake.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
 import { HostDictionaries } from "./slots/host-dictionaries.ts";
-import type { SlotIntake } from "./slots/slot-intake.ts";
 import { storedOf } from "./stored-fragments.ts";
 import { predictedOutcome, Submission, type WriteListener } from "./submission.ts";
 import type { TimeJudge } from "./time-judge.ts";
@@ -80,7 +78,7 @@ export interface IntakeDeps {
   readonly clock: Clock;
   /** Called with newly submitted fragments, before they are written. It must not throw or retain their bytes. */
   readonly received?: (fragments: readonly Fragment[]) => void;
-  /** Called instead of `received` with the fragments of {@link Intake.forHistory}. */
+  /** Called instead of `received` with imported fragments. */
   readonly receivedHistory?: (fragments: readonly Fragment[]) => void;
   /** Called with fragments that the store has just written. It must not throw or retain their bytes. */
   readonly stored?: (fragments: readonly Fragment[]) => void;
@@ -100,66 +98,26 @@ export interface IntakeDeps {
   readonly isRefusalBrief?: (() => boolean) | undefined;
 }
 
-/** A view of an {@link Intake} with the rules of one protocol. */
-export interface ProtocolIntake {
-  /** The rules that this protocol overrides. */
-  readonly rules: Partial<IntakeRules>;
-  /**
-   * Like {@link Intake.submit}.
-   *
-   * @param counters - updated in addition to the intake's own counters
-   * @param sender - under which the log records what is refused, rejected or marked
-   */
-  submit(
-    reports: readonly (Uint8Array | PlainReport)[],
-    mayReportFor?: ((hostId: string) => boolean) | undefined,
-    counters?: IntakeCounters | undefined,
-    sender?: CheckedSender | undefined,
-  ): Promise<Outcome>;
-  /**
-   * Like `submit` with a report for each row of each table, but old samples stay columns where that gives the same result. The caller
-   * must bound the size of the tables, and a table must not have more series than a batch may have samples.
-   */
-  readonly submitTables?: (
-    tables: readonly SampleTable[],
-    mayReportFor?: ((hostId: string) => boolean) | undefined,
-    counters?: IntakeCounters | undefined,
-    sender?: CheckedSender | undefined,
-  ) => Promise<Outcome>;
-  /** Like `submit`, for native histograms. Each is stored or rejected as a whole. The rules for values do not apply to them. */
-  readonly submitHistograms?: (
-    series: readonly HistogramSeries[],
-    mayReportFor?: ((hostId: string) => boolean) | undefined,
-    counters?: IntakeCounters | undefined,
-    sender?: CheckedSender | undefined,
-  ) => Promise<HistogramOutcome>;
-  /** For mon's own protocols. It is not part of the API. */
-  readonly slots?: SlotIntake;
+/** The readers for one set of overridden rules. */
+interface Readers {
+  floats: BatchReader;
+  /** Reads the parts of native histograms. It is created on first use. */
+  parts: BatchReader | undefined;
 }
 
-/** A view of an {@link Intake} for imported samples. */
-export interface HistoryIntake extends ProtocolIntake {
-  /** Validates reports as `submit` does, but stores and counts nothing. Only a store can apply the limits on series. */
-  check(
-    reports: readonly (Uint8Array | PlainReport)[],
-    mayReportFor?: ((hostId: string) => boolean) | undefined,
-  ): Promise<Outcome>;
-  /** Like `check`, for native histograms. */
-  readonly checkHistograms?: ProtocolIntake["submitHistograms"];
+/** The resolved options of a protocol. */
+interface Protocol extends Required<Omit<ProtocolOptions, "counters">> {
+  readonly counters: IntakeCounters | undefined;
+  readonly judge: TimeJudge | undefined;
+  readonly readers: Readers;
 }
 
-/** Options for one batch; see {@link Intake.submit}. */
-interface SubmitOptions {
-  readonly mayReportFor?: ((hostId: string) => boolean) | undefined;
-  readonly mayQueue?: boolean;
-  readonly judge?: TimeJudge | undefined;
-  readonly counters?: IntakeCounters | undefined;
-  readonly sender?: CheckedSender | undefined;
+interface BatchOptions extends SubmitOptions {
   /** By default that of the sender. */
   readonly conflictCheck?: Fragment["conflictCheck"];
-  readonly isCounted?: boolean;
-  readonly isHistory?: boolean;
 }
+
+const noOptions = {};
 
 /** Newer rows are always reports, because they are deduplicated and are signs of life of their host. */
 const columnAgeMsMin = 600_000;
@@ -205,11 +163,9 @@ export class Intake {
   readonly #noRepeats = new Deduplicator(0);
   readonly #instances: InstanceGuard | undefined;
   #rules: Partial<IntakeRules>;
-  #reader: BatchReader;
-  /** Readers of protocols that have rules of their own. */
-  readonly #protocols = new Map<ProtocolIntake, BatchReader>();
-  /** For the reader of a protocol, the one that reads the parts of its histograms. It is created on first use. */
-  readonly #partReaders = new WeakMap<BatchReader, BatchReader>();
+  readonly #readers = new Map<Partial<IntakeRules>, Readers>();
+  /** The entry for mon's own reports, to which the configured rules apply unchanged. */
+  readonly native: ProtocolIntake;
 
   /** @throws {RangeError} if an option or rule is out of range */
   constructor(deps: IntakeDeps, options: IntakeOptions = {}) {
@@ -232,7 +188,7 @@ export class Intake {
     this.#batcherOptions = { ...defaultBatcherOptions, ...batcherOptions };
     this.#layoutBytesMax = layoutBytesMax;
     this.#rules = rules;
-    this.#reader = this.#readerOf({});
+    this.native = this.forProtocol({});
     this.#deduplicator = new Deduplicator(dedupBytesMax);
     this.#batcher = this.#batcherFor(store);
     this.#queuedRepeats = new Deduplicator(queue === undefined ? 0 : dedupBytesMax / 4);
@@ -252,10 +208,12 @@ export class Intake {
    * @throws {RangeError} and changes nothing when a rule is out of range
    */
   configure(rules: Partial<IntakeRules>): void {
-    this.#reader = new BatchReader(resolveRules(rules), this.#layoutBytesMax, this.#dictionaries);
+    resolveRules(rules);
     this.#rules = rules;
-    for (const protocol of this.#protocols.keys())
-      this.#protocols.set(protocol, this.#readerOf(protocol.rules));
+    for (const [overrides, readers] of this.#readers) {
+      readers.floats = this.#readerOf(overrides);
+      readers.parts = undefined;
+    }
   }
 
   /**
@@ -269,96 +227,21 @@ export class Intake {
     this.#batcherOptions = resolved;
   }
 
-  /**
-   * Returns a view of this intake for a protocol that overrides some rules. All other rules follow the configuration. Limits,
-   * deduplication, routing and counters are shared.
-   *
-   * @param isCounted - false for the broker's own metrics, because the counters measure only what senders deliver
-   */
-  forProtocol(rules: Partial<IntakeRules>, isCounted = true): ProtocolIntake {
-    return this.#addProtocol(rules, { isCounted, judge: this.#deps.judge });
-  }
-
-  /**
-   * Like {@link forProtocol}, for samples that are imported from another system. They count neither as a sign of life of their
-   * host nor as evidence about the clock. The intake's counters, on which alerts are based, leave them out.
-   */
-  forHistory(rules: Partial<IntakeRules>): HistoryIntake {
+  /** Returns the entry for a protocol. All protocols share the limits, the deduplication and the routing. */
+  forProtocol(options: ProtocolOptions): ProtocolIntake {
+    const { rules = {}, counters, isHistory = false, isDryRun = false, isCounted = !isHistory } = options;
+    const readers = this.#readers.get(rules) ?? { floats: this.#readerOf(rules), parts: undefined };
+    this.#readers.set(rules, readers);
     const live = this.#deps.judge;
-    const judge: TimeJudge | undefined = live && {
-      heard: () => {},
-      get ageClockMs() {
-        return live.ageClockMs;
-      },
-      behind: undefined,
+    const judge = isHistory ? live && historyJudge(live) : live;
+    const protocol: Protocol = { rules, counters, isHistory, isDryRun, isCounted, judge, readers };
+    return {
+      submit: (reports, batch = noOptions) => this.#submit(protocol, reports, batch),
+      submitTables: (tables, batch = noOptions) =>
+        this.#submitTables(protocol, readers.floats, tables, batch),
+      submitHistograms: (series, batch = noOptions) => this.#submitHistograms(protocol, series, batch),
+      dictionaryOf: (hostId, timestampMs) => this.#dictionaries.find(hostId, timestampMs),
     };
-    const options = { isCounted: false, isHistory: true, judge };
-    const protocol = this.#addProtocol(rules, options);
-    const checkWith = async (
-      reader: BatchReader,
-      ...[reports, mayReportFor]: Parameters<HistoryIntake["check"]>
-    ) => {
-      const batch = await this.#validate(reader, reports, { ...options, mayReportFor });
-      reader.release(batch);
-      return predictedOutcome(batch);
-    };
-    const checks: Omit<HistoryIntake, keyof ProtocolIntake> = {
-      check: (reports, mayReportFor) => checkWith(this.#protocols.get(protocol)!, reports, mayReportFor),
-      checkHistograms: (series, mayReportFor) =>
-        this.#splitHistograms(protocol, series, (reader, tables) =>
-          submitAsReports(tables, (reports) => checkWith(reader, reports, mayReportFor)),
-        ),
-    };
-    return Object.assign(protocol, checks);
-  }
-
-  #addProtocol(rules: Partial<IntakeRules>, options: SubmitOptions): ProtocolIntake {
-    const submit = (
-      reports: readonly AnyReport[],
-      mayReportFor?: SubmitOptions["mayReportFor"],
-      counters?: IntakeCounters,
-      sender?: CheckedSender,
-    ): Promise<Outcome> =>
-      this.#submit(this.#protocols.get(protocol)!, reports, { ...options, mayReportFor, counters, sender });
-    const protocol: ProtocolIntake = {
-      rules,
-      submit,
-      slots: { submit, dictionaryOf: (hostId, timestampMs) => this.#dictionaries.find(hostId, timestampMs) },
-      submitTables: (tables, mayReportFor, counters, sender) =>
-        this.#submitTables(this.#protocols.get(protocol)!, tables, {
-          ...options,
-          mayReportFor,
-          counters,
-          sender,
-        }),
-      submitHistograms: (series, mayReportFor, counters, sender) =>
-        this.#submitHistograms(protocol, series, { ...options, mayReportFor, counters, sender }),
-    };
-    this.#protocols.set(protocol, this.#readerOf(rules));
-    return protocol;
-  }
-
-  /**
-   * Stores a batch of reports. Each is an encoded `mon.v1.Report` or a {@link PlainReport}; both are treated the same. Never
-   * rejects: errors are in the outcome. The caller must limit how much is in flight, and must not change the bytes until the
-   * outcome has arrived.
-   *
-   * @param mayReportFor - whether the sender may report for a host; by default it may report for all hosts
-   * @param mayQueue - whether the sender accepts that reports are only queued; without a queue they are stored
-   * @param judge - judges the times of this sender's reports; by default `IntakeDeps.judge`
-   * @param protocol - a result of {@link forProtocol}, whose rules then apply instead of the intake's
-   * @param sender - under which the log records what is refused, rejected or marked
-   */
-  submit(
-    reports: readonly (Uint8Array | PlainReport)[],
-    mayReportFor?: ((hostId: string) => boolean) | undefined,
-    mayQueue = false,
-    judge: TimeJudge | undefined = this.#deps.judge,
-    protocol?: ProtocolIntake | undefined,
-    sender?: CheckedSender | undefined,
-  ): Promise<Outcome> {
-    const reader = (protocol && this.#protocols.get(protocol)) ?? this.#reader;
-    return this.#submit(reader, reports, { mayReportFor, mayQueue, judge, sender });
   }
 
   /**
@@ -437,51 +320,56 @@ export class Intake {
     return new Batcher(write, this.#deps.clock, this.#batcherOptions);
   }
 
-  #submit(reader: BatchReader, reports: readonly AnyReport[], options: SubmitOptions): Promise<Outcome> {
-    const valid = this.#validate(reader, reports, options);
+  #submit(protocol: Protocol, reports: readonly AnyReport[], options: BatchOptions): Promise<Outcome> {
+    const reader = protocol.readers.floats;
+    const valid = this.#validate(protocol, reader, reports, options);
     return valid instanceof Promise
-      ? valid.then((batch) => this.#store(reader, batch, options))
-      : this.#store(reader, valid, options);
+      ? valid.then((batch) => this.#store(protocol, reader, batch, options))
+      : this.#store(protocol, reader, valid, options);
   }
 
   #submitTables(
+    protocol: Protocol,
     reader: BatchReader,
     tables: readonly SampleTable[],
-    options: SubmitOptions,
+    options: BatchOptions,
   ): Promise<Outcome> {
+    const keepsColumns = !protocol.isDryRun && this.#deps.allowsColumns?.();
     return submitTables(tables, {
-      columnsBeforeMs: this.#deps.allowsColumns?.()
-        ? this.#deps.clock.now() - columnAgeMsMin
-        : Number.NEGATIVE_INFINITY,
+      columnsBeforeMs: keepsColumns ? this.#deps.clock.now() - columnAgeMsMin : Number.NEGATIVE_INFINITY,
       samplesMax: reader.rules.samplesMax,
       submit: async (reports, ranges) => {
-        const batch = await this.#validate(reader, reports, options);
+        const batch = await this.#validate(protocol, reader, reports, options);
         const irregular = attachColumns(batch, ranges, reader.rules);
         if (irregular.size > 0) {
           reader.release(batch);
           return irregular;
         }
-        const outcome = this.#store(reader, batch, options);
+        const outcome = this.#store(protocol, reader, batch, options);
         // The last row shows how far a host's backlog has come, and whether its series have ended.
-        if (!options.isHistory) this.#deps.received?.(batch.fragments.filter(hasColumns).map(lastRowOf));
+        if (!protocol.isHistory) this.#deps.received?.(batch.fragments.filter(hasColumns).map(lastRowOf));
         return await outcome;
       },
     });
   }
 
   async #submitHistograms(
-    protocol: ProtocolIntake,
+    protocol: Protocol,
     series: readonly HistogramSeries[],
-    { counters, sender, isCounted = true, ...options }: SubmitOptions,
+    { sender, ...options }: SubmitOptions,
   ): Promise<HistogramOutcome> {
+    const { rules, readers, counters, isCounted } = protocol;
+    readers.parts ??= this.#readerOf({ ...rules, ...partRules });
+    const reader = readers.parts;
     // Histograms are counted and logged here, instead of each of their parts.
-    const outcome = await this.#splitHistograms(protocol, series, (reader, tables) =>
-      this.#submitTables(reader, tables, {
-        ...options,
-        isCounted: false,
-        conflictCheck: sender?.conflictCheck,
-      }),
-    );
+    const ofParts = { ...protocol, isCounted: false, counters: undefined };
+    const outcome = await submitHistograms(series, {
+      isAllowed: this.#deps.allowsHistograms?.() ?? true,
+      bucketsMax: reader.rules.histogramBucketsMax ?? histogramBucketsMax,
+      submit: (tables) =>
+        this.#submitTables(ofParts, reader, tables, { ...options, conflictCheck: sender?.conflictCheck }),
+    });
+    if (protocol.isDryRun) return outcome;
     if (isCounted) countHistograms(this.counters, outcome);
     if (counters !== undefined) countHistograms(counters, outcome);
     if (isCounted || sender !== undefined) this.rejected.add(outcome.rejections, sender);
@@ -490,29 +378,14 @@ export class Intake {
     return outcome;
   }
 
-  /** Validates histograms by the rules of a protocol, and passes their parts to `submit`. */
-  #splitHistograms(
-    protocol: ProtocolIntake,
-    series: readonly HistogramSeries[],
-    submit: (reader: BatchReader, tables: readonly SampleTable[]) => Promise<Outcome>,
-  ): Promise<HistogramOutcome> {
-    const ofFloats = this.#protocols.get(protocol)!;
-    const reader = this.#partReaders.get(ofFloats) ?? this.#readerOf({ ...protocol.rules, ...partRules });
-    this.#partReaders.set(ofFloats, reader);
-    return submitHistograms(series, {
-      isAllowed: this.#deps.allowsHistograms?.() ?? true,
-      bucketsMax: reader.rules.histogramBucketsMax ?? histogramBucketsMax,
-      submit: (tables) => submit(reader, tables),
-    });
-  }
-
   /** Applies the rules and the sender's permissions. Returns a promise only if hosts have to be looked up. */
   #validate(
+    protocol: Protocol,
     reader: BatchReader,
     reports: readonly AnyReport[],
     options: SubmitOptions,
   ): ReadBatch | Promise<ReadBatch> {
-    const { mayReportFor, judge } = options;
+    const { mayReportFor, judge = protocol.judge } = options;
     const read = reader.read(reports, this.#deps.clock.now(), judge);
     const last = read.fragments.at(-1);
     if (last !== undefined) judge?.heard(last.hostId, last.timestampMs);
@@ -522,9 +395,13 @@ export class Intake {
   }
 
   /** Stores a batch that has passed all checks. */
-  #store(reader: BatchReader, batch: ReadBatch, options: SubmitOptions): Promise<Outcome> {
-    const { mayQueue = false, counters, sender, isCounted = true, isHistory = false } = options;
-    const { conflictCheck = sender?.conflictCheck } = options;
+  #store(protocol: Protocol, reader: BatchReader, batch: ReadBatch, options: BatchOptions): Promise<Outcome> {
+    const { counters, isCounted, isHistory, isDryRun } = protocol;
+    if (isDryRun) {
+      reader.release(batch);
+      return Promise.resolve(predictedOutcome(batch));
+    }
+    const { mayQueue = false, sender, conflictCheck = sender?.conflictCheck } = options;
     if (conflictCheck !== undefined)
       for (let i = 0; i < batch.fragments.length; i++)
         batch.fragments[i] = withConflictCheck(batch.fragments[i]!, conflictCheck);
@@ -643,4 +520,15 @@ export class Intake {
     else deduplicator.wait(known, listener, index);
     return true;
   }
+}
+
+/** Returns a judge that applies the retention like the live one, but learns nothing about the clock. */
+function historyJudge(live: TimeJudge): TimeJudge {
+  return {
+    heard: () => {},
+    get ageClockMs() {
+      return live.ageClockMs;
+    },
+    behind: undefined,
+  };
 }

@@ -2,7 +2,6 @@
 
 export { OverloadError, type RequestGate } from "./byte-budget.ts";
 export { columnRowsMin, rowBytesMaxOf } from "./columns/row-range.ts";
-export { submitAsReports } from "./columns/submit-tables.ts";
 export {
   areSameTimestamps,
   partsOf,
@@ -10,6 +9,5 @@ export {
   tableSeriesBytesMax,
   timestampsKey,
 } from "./columns/table-parts.ts";
-export type { SlotIntake } from "./slots/slot-intake.ts";
 export type { SlotReport } from "./slots/slot-report.ts";
 export { SlotSuccessors } from "./slots/slot-successors.ts";

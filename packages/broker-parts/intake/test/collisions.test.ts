@@ -53,7 +53,9 @@ it("counts names that are translated to the same one in a report", async () => {
   const clock = new VirtualClock();
   const collisions = new Collisions(() => 0);
   const samples = ["a.b", "a_b"].map((name, value) => ({ name, value }));
-  await new Intake({ store, clock, collisions }).submit([{ hostId: "h", timestampMs: clock.now(), samples }]);
+  await new Intake({ store, clock, collisions }).native.submit([
+    { hostId: "h", timestampMs: clock.now(), samples },
+  ]);
   expect([collisions.count, collisions.recent(1)]).toEqual([1, { hostId: "h", series: "a_b" }]);
 });
 

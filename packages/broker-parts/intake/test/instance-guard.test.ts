@@ -18,10 +18,9 @@ function setUp() {
   const intake = new Intake({ store: { write }, clock, hostExists }, { dedupBytesMax: 0 });
   const submit = (instances: readonly string[], hostId = "web-1"): Promise<Outcome> => {
     const samples = instances.map((instance) => ({ name: "up", value: 1, labels: { instance } }));
-    return intake.submit(
-      [{ hostId, timestampMs: clock.now(), samples }],
-      hostId === "web-1" ? mayReportFor : undefined,
-    );
+    return intake.native.submit([{ hostId, timestampMs: clock.now(), samples }], {
+      mayReportFor: hostId === "web-1" ? mayReportFor : undefined,
+    });
   };
   return { clock, known, hostExists, mayReportFor, written, submit };
 }

@@ -30,7 +30,7 @@ describe("an intake", () => {
   it("acknowledges a batch only once the store has it (P1)", async () => {
     const { store, intake, report } = setUp();
     let outcome: Outcome | undefined;
-    void intake.submit([report("h", 1)]).then((known) => {
+    void intake.native.submit([report("h", 1)]).then((known) => {
       outcome = known;
     });
     await settle();
@@ -53,11 +53,11 @@ describe("an intake", () => {
     const sender = { protocol: "otlp", address: "127.0.0.1" };
     // A zero is part of a report's layout, so a cached layout would hide the second one.
     const reports = [report("h", 5), report("h", 0), report("h", 0), report("h", 10), report("foreign", 10)];
-    const first = protocol.submit(reports, (hostId) => hostId === "h", undefined, sender);
+    const first = protocol.submit(reports, { mayReportFor: (hostId) => hostId === "h", sender });
     await settle();
     store.writes[0]!.finish();
     await first;
-    const second = protocol.submit([report("h", 11)], undefined, undefined, sender);
+    const second = protocol.submit([report("h", 11)], { sender });
     await settle();
     store.writes[1]!.finish([retry]);
     await second;
@@ -91,14 +91,14 @@ describe("an intake", () => {
 
   it("stores what a broker says of itself without counting it as delivered", async () => {
     const { store, intake, report } = setUp();
-    const outcome = intake.forProtocol({}, false).submit([report("own", 1)]);
+    const outcome = intake.forProtocol({ rules: {}, isCounted: false }).submit([report("own", 1)]);
     store.writes[0]!.finish();
     expect([(await outcome).reportsStored, intake.counters.samples]).toEqual([1, 0]);
   });
 
   it("flushes what waits once more flushes are allowed, and times new flushes out by a changed timeout", async () => {
     const { store, clock, intake, report } = setUp({ flushesInFlightMax: 1 });
-    const [, second] = [intake.submit([report("a", 1)]), intake.submit([report("b", 1)])];
+    const [, second] = [intake.native.submit([report("a", 1)]), intake.native.submit([report("b", 1)])];
     expect(() => intake.configureBatching({ flushesInFlightMax: 0 })).toThrow(RangeError);
     expect(store.writes).toHaveLength(1);
     intake.configureBatching({ flushesInFlightMax: 2, flushTimeoutMs: 100 });
@@ -110,9 +110,9 @@ describe("an intake", () => {
   it("rejects reports of hosts that the sender may not report for, and stores the rest", async () => {
     const { store, intake, report } = setUp();
     const bad = encodeReport("", 1, [{ name: "a", value: 1 }]);
-    const outcome = intake.submit([report("db-1", 1), report("web-1", 2), bad, report("db-2", 3)], (hostId) =>
-      hostId.startsWith("web-"),
-    );
+    const outcome = intake.native.submit([report("db-1", 1), report("web-1", 2), bad, report("db-2", 3)], {
+      mayReportFor: (hostId) => hostId.startsWith("web-"),
+    });
     expect(store.writes[0]!.fragments.map(({ hostId }) => hostId)).toEqual(["web-1"]);
     store.writes[0]!.finish();
     const { rejections, reportsStored, samplesStored } = await outcome;
@@ -134,7 +134,7 @@ describe("an intake", () => {
       queue: { isOpen: true, write: (fragments) => queue.write(fragments) },
     });
     const report = encodeReport("h", clock.now(), [{ name: "a", value: 1 }]);
-    const submit = (mayQueue: boolean) => intake.submit([report], undefined, mayQueue);
+    const submit = (mayQueue: boolean) => intake.native.submit([report], { mayQueue });
 
     const first = submit(true);
     const again = submit(true);
@@ -162,7 +162,7 @@ describe("an intake", () => {
       queue: { isOpen: false, write: (fragments) => queue.write(fragments) },
     });
     const report = encodeReport("h", clock.now(), [{ name: "a", value: 1 }]);
-    const outcome = intake.submit([report], undefined, true);
+    const outcome = intake.native.submit([report], { mayQueue: true });
     expect([queue.writes.length, store.writes.length]).toEqual([0, 1]);
     store.writes[0]!.finish();
     expect(await outcome).toMatchObject({ durability: "fsync" });
@@ -170,7 +170,7 @@ describe("an intake", () => {
 
   it("names the weakest durability and the fewest copies of a batch (P1)", async () => {
     const { store, intake, report } = setUp();
-    const outcome = intake.submit([report("a", 1), report("b", 1), report("c", 1)]);
+    const outcome = intake.native.submit([report("a", 1), report("b", 1), report("c", 1)]);
     store.writes[0]!.finish([
       { status: "stored", durability: "fsync", copies: 2 },
       { status: "stored", durability: "process", copies: 3 },
@@ -181,7 +181,7 @@ describe("an intake", () => {
 
   it("refuses what the store could not take, by report, and acknowledges the rest of the batch", async () => {
     const { store, intake, report } = setUp();
-    const outcome = intake.submit([
+    const outcome = intake.native.submit([
       report("a", 1),
       encodeReport("", 1, [{ name: "a", value: 1 }]),
       report("b", 1),
@@ -199,11 +199,11 @@ describe("an intake", () => {
 
   it("writes to another store as soon as it is told to, and says when the one before has answered", async () => {
     const { store, intake, report } = setUp();
-    const first = intake.submit([report("a", 1)]);
+    const first = intake.native.submit([report("a", 1)]);
     const other = new GatedStore();
     const events: string[] = [];
     const left = intake.writeTo(other).then(() => events.push("left"));
-    const second = intake.submit([report("b", 1)]);
+    const second = intake.native.submit([report("b", 1)]);
     other.writes[0]!.finish();
     expect([(await second).reportsStored, store.writes.length, events]).toEqual([1, 1, []]);
     const drained = intake.drain().then(() => events.push("drained"));
@@ -215,10 +215,10 @@ describe("an intake", () => {
 
   it("answers a repeat without a second write, at the level reached (P2, R9)", async () => {
     const { store, intake, report } = setUp();
-    const first = intake.submit([report("h", 1)]);
+    const first = intake.native.submit([report("h", 1)]);
     store.writes[0]!.finish();
     await first;
-    expect(await intake.submit([report("h", 1)])).toMatchObject({
+    expect(await intake.native.submit([report("h", 1)])).toMatchObject({
       reportsStored: 1,
       durability: "fsync",
       copies: 1,
@@ -229,8 +229,8 @@ describe("an intake", () => {
 
   it("lets a repeat in flight share its fate: when the first write fails, the repeat is not acknowledged (R9)", async () => {
     const { store, intake, report } = setUp();
-    const first = intake.submit([report("h", 1)]);
-    const repeat = intake.submit([report("h", 1)]);
+    const first = intake.native.submit([report("h", 1)]);
+    const repeat = intake.native.submit([report("h", 1)]);
     store.writes[0]!.fail(new Error("EIO"));
     for (const outcome of [await first, await repeat]) {
       expect(outcome).toMatchObject({
@@ -239,7 +239,7 @@ describe("an intake", () => {
         refusals: [{ reportIndex: 0, message: "EIO" }],
       });
     }
-    const again = intake.submit([report("h", 1)]);
+    const again = intake.native.submit([report("h", 1)]);
     store.writes[1]!.finish();
     expect(await again).toMatchObject({ reportsStored: 1 });
   });
@@ -252,12 +252,12 @@ describe("an intake", () => {
       report("h", 2),
       encodeReport("h", clock.now() - 1, [{ name: "a", value: 1 }]),
     ];
-    const all = intake.submit(submissions);
+    const all = intake.native.submit(submissions);
     expect(store.writes[0]!.fragments).toHaveLength(4);
     store.writes[0]!.finish();
     await all;
     intake.forgetRepeats();
-    void intake.submit(submissions);
+    void intake.native.submit(submissions);
     expect(store.writes[1]!.fragments).toHaveLength(4);
   });
 
@@ -267,19 +267,19 @@ describe("an intake", () => {
       encodeReport("h", clock.now() - i, [{ name: "a", value: 1 }]),
     );
     for (const report of reports) {
-      const outcome = intake.submit([report]);
+      const outcome = intake.native.submit([report]);
       store.writes.at(-1)!.finish();
       await outcome;
     }
-    void intake.submit([reports[0]!]);
+    void intake.native.submit([reports[0]!]);
     expect(store.writes).toHaveLength(41);
-    await intake.submit([reports[39]!]);
+    await intake.native.submit([reports[39]!]);
     expect(store.writes).toHaveLength(41);
   });
 
   it("refuses reports whose flush takes too long, in virtual time", async () => {
     const { clock, intake, report } = setUp({ flushTimeoutMs: 5_000 });
-    const outcome = intake.submit([report("h", 1)]);
+    const outcome = intake.native.submit([report("h", 1)]);
     await clock.advance(5_000);
     expect(await outcome).toMatchObject({ refusals: [{ reportIndex: 0 }], retryDelayMs: 1_000 });
   });
@@ -289,7 +289,7 @@ describe("an intake", () => {
     const told: [string, number, Outcome][] = [];
     const submit = (hostId: string): void => {
       const since = clock.now();
-      void intake
+      void intake.native
         .submit([report(hostId, 1)])
         .then((known) => told.push([hostId, clock.now() - since, known]));
     };
@@ -326,7 +326,7 @@ describe("an intake", () => {
     };
     const intake = new Intake({ store, clock: wall }, { flushTimeoutMs: 5_000 });
     const outcomes = ["a", "b", "c"].map((hostId) =>
-      intake.submit([encodeReport(hostId, clock.now(), [{ name: "a", value: 1 }])]),
+      intake.native.submit([encodeReport(hostId, clock.now(), [{ name: "a", value: 1 }])]),
     );
     putBackMs = 3_600_000;
     await clock.advance(5_000);
@@ -335,7 +335,7 @@ describe("an intake", () => {
 
   it("writes a report once that comes twice in one batch, and acknowledges both (R9)", async () => {
     const { store, intake, report } = setUp();
-    const outcome = intake.submit([report("h", 1), report("h", 1)]);
+    const outcome = intake.native.submit([report("h", 1), report("h", 1)]);
     expect(store.writes.map((write) => write.fragments.length)).toEqual([1]);
     store.writes[0]!.finish();
     expect(await outcome).toMatchObject({ reportsStored: 2, samplesStored: 2, refusals: [] });
@@ -343,13 +343,13 @@ describe("an intake", () => {
 
   it("answers at once, without a write, a batch of which nothing is left", async () => {
     const { store, intake } = setUp();
-    expect(await intake.submit([encodeReport("", 1, [{ name: "a", value: 1 }])])).toMatchObject({
+    expect(await intake.native.submit([encodeReport("", 1, [{ name: "a", value: 1 }])])).toMatchObject({
       reportsStored: 0,
       durability: undefined,
       copies: 0,
       rejections: [{ reason: "host_id_missing" }],
     });
-    expect(await intake.submit([])).toMatchObject({ reportsStored: 0, rejections: [], refusals: [] });
+    expect(await intake.native.submit([])).toMatchObject({ reportsStored: 0, rejections: [], refusals: [] });
     expect(store.writes).toEqual([]);
   });
 
@@ -364,7 +364,7 @@ describe("an intake", () => {
     const reports = ["a", "b", "c"].map((hostId) =>
       encodeReport(hostId, clock.now(), [{ name: "a", value: 1 }]),
     );
-    const outcome = intake.submit(reports).then(({ reportsStored }) => events.push(reportsStored));
+    const outcome = intake.native.submit(reports).then(({ reportsStored }) => events.push(reportsStored));
     store.writes[0]!.finish([stored, retry, stored]);
     await outcome;
     expect(events).toEqual([["a", "c"], 2]);
@@ -372,7 +372,7 @@ describe("an intake", () => {
 
   it("refuses, and does not acknowledge, when the store answers for fewer fragments than it was given", async () => {
     const { store, intake, report } = setUp();
-    const outcome = intake.submit([report("a", 1), report("b", 1)]);
+    const outcome = intake.native.submit([report("a", 1), report("b", 1)]);
     store.writes[0]!.finish([stored]);
     expect(await outcome).toMatchObject({
       reportsStored: 0,
@@ -387,11 +387,15 @@ describe("an intake", () => {
     const { intake, store } = setUp();
     intake.configure({ labelsMax: 0 });
     const labelled = encodeReport("h", 1_767_225_600_000, [{ name: "a", value: 1, labels: { l: "v" } }]);
-    expect(await intake.submit([labelled])).toMatchObject({ rejections: [{ reason: "too_many_labels" }] });
+    expect(await intake.native.submit([labelled])).toMatchObject({
+      rejections: [{ reason: "too_many_labels" }],
+    });
     expect(() => intake.configure({ labelsMax: -1 })).toThrow(
       "expected labelsMax to be an integer from 0 to 1000, got -1",
     );
-    expect(await intake.submit([labelled])).toMatchObject({ rejections: [{ reason: "too_many_labels" }] });
+    expect(await intake.native.submit([labelled])).toMatchObject({
+      rejections: [{ reason: "too_many_labels" }],
+    });
     expect(store.writes).toEqual([]);
   });
 
@@ -399,12 +403,12 @@ describe("an intake", () => {
     const { intake, store, clock } = setUp();
     const report = (value: number): Uint8Array =>
       encodeReport("h", clock.now(), [{ name: "a", value, labels: { l: "v" } }]);
-    const underWay = [report(1), report(2), report(3)].map((one) => intake.submit([one]));
+    const underWay = [report(1), report(2), report(3)].map((one) => intake.native.submit([one]));
     intake.configure({ labelsMax: 0 });
-    const refused = await intake.submit([report(4)]);
+    const refused = await intake.native.submit([report(4)]);
     expect(refused.rejections).toMatchObject([{ reason: "too_many_labels" }]);
     intake.configure({ ranges: [{ metric: "a", max: 4, action: "mark" }] });
-    const marked = [intake.submit([report(4)]), intake.submit([report(5)])];
+    const marked = [intake.native.submit([report(4)]), intake.native.submit([report(5)])];
     for (let flushes = 0; flushes < store.writes.length; flushes++) {
       store.writes[flushes]!.finish();
       await settle();
@@ -438,10 +442,13 @@ describe("an intake", () => {
         clock.now() - ageMs,
         names.map((name) => ({ name, value: 1 })),
       );
-    expect(await intake.submit([report(5, "b", "a")])).toMatchObject({ samplesStored: 2, rejections: [] });
+    expect(await intake.native.submit([report(5, "b", "a")])).toMatchObject({
+      samplesStored: 2,
+      rejections: [],
+    });
     // A duplicate gets the result of the original.
     for (let round = 0; round < 2; round++) {
-      expect(await intake.submit([report(4, "c", "b", "a"), report(3, "d")])).toMatchObject({
+      expect(await intake.native.submit([report(4, "c", "b", "a"), report(3, "d")])).toMatchObject({
         reportsStored: 1,
         samplesStored: 2,
         refusals: [],
@@ -463,7 +470,10 @@ describe("an intake", () => {
         ],
       });
     }
-    expect(await intake.submit([report(2, "a", "b")])).toMatchObject({ samplesStored: 2, rejections: [] });
+    expect(await intake.native.submit([report(2, "a", "b")])).toMatchObject({
+      samplesStored: 2,
+      rejections: [],
+    });
     expect(shown).toEqual([
       ["a", "b"],
       ["a", "b"],
@@ -475,7 +485,7 @@ describe("an intake", () => {
 
   it("drains: everything submitted has its outcome", async () => {
     const { store, intake, report } = setUp({ lingerMs: 1_000 });
-    const outcome = intake.submit([report("h", 1)]);
+    const outcome = intake.native.submit([report("h", 1)]);
     expect(store.writes).toHaveLength(0);
     const drained = intake.drain();
     store.writes[0]!.finish();
@@ -658,7 +668,7 @@ describe("an intake with routes", () => {
 
   it("sends each fragment where it goes, and acknowledges when all have it, at the least that any has", async () => {
     const { store, others, intake, report, lanes } = routed();
-    const outcome = intake.submit([report("h"), report("b-1"), report("c-1"), report("b-2")]);
+    const outcome = intake.native.submit([report("h"), report("b-1"), report("c-1"), report("b-2")]);
     expect(store.writes[0]!.fragments.map(({ hostId }) => hostId)).toEqual(["h"]);
     expect(lanes).toEqual(["b", "c"]);
     expect(others.writes.map(({ fragments }) => fragments.map(({ hostId }) => hostId))).toEqual([
@@ -677,9 +687,9 @@ describe("an intake with routes", () => {
 
   it("does not let a lane that is slow hold up the store, or another lane", async () => {
     const { store, others, intake, report } = routed();
-    for (let i = 0; i < 10; i++) void intake.submit([report(`b-${i}`)]);
+    for (let i = 0; i < 10; i++) void intake.native.submit([report(`b-${i}`)]);
     expect([others.writes.length, intake.queued]).toEqual([defaultBatcherOptions.flushesInFlightMax, 8]);
-    const mine = intake.submit([report("h"), report("c-1")]);
+    const mine = intake.native.submit([report("h"), report("c-1")]);
     store.writes[0]!.finish();
     others.writes.at(-1)!.finish();
     expect(await mine).toMatchObject({ reportsStored: 2 });
@@ -705,14 +715,15 @@ describe("an intake for a protocol", () => {
     await store.open();
     const clock = { now: () => 1_800_000_000_000, setTimeout: () => ({ cancel() {} }) };
     const intake = new Intake({ store, clock });
-    const protocol = intake.forProtocol({ nan: "keep" });
+    const rules = { nan: "keep" } as const;
+    const protocol = intake.forProtocol({ rules });
     const report = { hostId: "web-1", timestampMs: clock.now(), samples: [sample] };
-    expect(await intake.submit([report])).toMatchObject({ samplesStored: 0 });
+    expect(await intake.native.submit([report])).toMatchObject({ samplesStored: 0 });
     expect(await protocol.submit([report])).toMatchObject({ samplesStored: 1, rejections: [] });
     expect(await store.latest(["web-1"])).toMatchObject([{ samples: [{ value: Number.NaN }] }]);
     intake.configure({ nameBytesMax: 3 });
     const counters = createCounters();
-    const outcome = await protocol.submit([report], undefined, counters);
+    const outcome = await intake.forProtocol({ rules, counters }).submit([report]);
     expect(outcome).toMatchObject({ rejections: [{ reason: "name_too_long" }] });
     expect(counters).toMatchObject({ batches: 1, rejections: new Map([["name_too_long", 1]]) });
     expect(intake.counters).toMatchObject({ batches: 3, samples: 1 });

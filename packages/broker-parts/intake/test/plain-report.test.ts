@@ -39,8 +39,10 @@ describe("a report of plain values", () => {
         const mayReportFor = (hostId: string): boolean => hostId !== "db.2";
         // The second time their series lists are known.
         for (const reports of [...all, ...all.map(aMillisecondOn)]) {
-          const outcome = await plain.intake.submit(reports, mayReportFor);
-          expect(outcome).toEqual(await encoded.intake.submit(reports.map(encodePlain), mayReportFor));
+          const outcome = await plain.intake.native.submit(reports, { mayReportFor });
+          expect(outcome).toEqual(
+            await encoded.intake.native.submit(reports.map(encodePlain), { mayReportFor }),
+          );
         }
         expect(plain.written.map(comparable)).toEqual(encoded.written.map(comparable));
         expect(plain.intake.counters).toEqual(encoded.intake.counters);
@@ -66,7 +68,7 @@ describe("a report of plain values", () => {
       { name: "a", value: 1, labels: { z: "1", b: "2" }, kind: "counter" },
       { name: "b", value: 1, kind: "meter" as never },
     ] as const;
-    const { rejections } = await intake.submit([{ hostId: "web", timestampMs: nowMs, samples }]);
+    const { rejections } = await intake.native.submit([{ hostId: "web", timestampMs: nowMs, samples }]);
     expect(rejections).toMatchObject([{ name: "b", field: expect.stringContaining("kind") }]);
     const labels = [
       { name: "b", value: "2" },
@@ -78,8 +80,8 @@ describe("a report of plain values", () => {
   it("is a repeat of the same report encoded", async () => {
     const { intake, written } = setUp();
     const report = { hostId: "web-1", timestampMs: nowMs, samples: [{ name: "up", value: 1 }] };
-    await intake.submit([report, encodePlain(report)]);
-    await intake.submit([report]);
+    await intake.native.submit([report, encodePlain(report)]);
+    await intake.native.submit([report]);
     expect([written.length, intake.counters.reportsRepeated]).toEqual([1, 2]);
   });
 
@@ -103,7 +105,7 @@ describe("a report of plain values", () => {
       timestampMs: nowMs,
       samples: ["a", "b", "c"].map((name) => ({ name, value: 1 })),
     };
-    const { rejections } = await intake.submit([
+    const { rejections } = await intake.native.submit([
       { ...report, faults: new Map([[1, noNumber]]) },
       { ...report, faults: new Map([[-1, noTime]]) },
     ]);
@@ -120,7 +122,7 @@ describe("a report of plain values", () => {
     const { intake, written } = setUp();
     const nan = { high: 0x7ff00000, low: 2 };
     const samples = [{ name: "up", kind: Kind.gauge, value: Number.NaN, nan }];
-    const { samplesStored } = await intake.submit([{ hostId: "web-1", timestampMs: nowMs, samples }]);
+    const { samplesStored } = await intake.native.submit([{ hostId: "web-1", timestampMs: nowMs, samples }]);
     expect(samplesStored).toBe(1);
     expect(decodeSamples(written[0]![1].bytes)).toMatchObject([{ name: "up", kind: Kind.gauge, nan }]);
   });
@@ -130,7 +132,7 @@ describe("a report of plain values", () => {
     async (timestampMs) => {
       const { intake } = setUp();
       const report: PlainReport = { hostId: "web-1", timestampMs, samples: [{ name: "up", value: 1 }] };
-      const { rejections } = await intake.submit([report]);
+      const { rejections } = await intake.native.submit([report]);
       expect(rejections).toMatchObject([
         { hostId: "web-1", reason: "field_invalid", field: "reports[0].timestamp_ms" },
       ]);

@@ -137,7 +137,7 @@ describe("an intake whose store has dictionaries", () => {
     const store = catalogueStore();
     const intake = new Intake({ store, clock });
     for (const values of [{ b: 1, a: 2 }, { b: 1, a: 2 }, { b: 2, a: 1 }, { a: 1 }, { b: 1 }, { b: 1 }])
-      await intake.submit([scrape(values)]);
+      await intake.native.submit([scrape(values)]);
     expect(store.written.map((fragment) => slotsOf(fragment) !== undefined)).toEqual([
       false,
       true,
@@ -150,9 +150,9 @@ describe("an intake whose store has dictionaries", () => {
   it("gives no slot to a series that the store has refused, and names it by the sender's index", async () => {
     const store = catalogueStore(new Catalogue({ maxSeriesPerSource: 2 }));
     const intake = new Intake({ store, clock });
-    await intake.submit([scrape({ c: 1, a: 1 })]);
+    await intake.native.submit([scrape({ c: 1, a: 1 })]);
     for (const second of [1, 2]) {
-      const { rejections } = await intake.submit([scrape({ b: 1, c: 1, a: 1 }, second)]);
+      const { rejections } = await intake.native.submit([scrape({ b: 1, c: 1, a: 1 }, second)]);
       expect(rejections).toMatchObject([{ reason: "series_limit", name: "b", sampleIndex: 0 }]);
     }
     expect(store.dictionaryOf("h")!.size).toBe(2);
@@ -161,7 +161,8 @@ describe("an intake whose store has dictionaries", () => {
   it("finds collisions between fragments with and without slots", async () => {
     const collisions = new Collisions(() => 0);
     const intake = new Intake({ store: catalogueStore(), clock, stored: (some) => collisions.inspect(some) });
-    for (const values of [{ a: 1, b: 1 }, { b: 1 }, { b: 2, a: 1 }]) await intake.submit([scrape(values)]);
+    for (const values of [{ a: 1, b: 1 }, { b: 1 }, { b: 2, a: 1 }])
+      await intake.native.submit([scrape(values)]);
     expect(collisions.count).toBe(1);
     expect(collisions.recent(1)).toMatchObject({ series: `b{instance="${instance}"}`, values: [1, 2] });
   });
@@ -169,8 +170,8 @@ describe("an intake whose store has dictionaries", () => {
   it("keeps guarding the label instance, and builds no labels for series that name their own host", async () => {
     const intake = new Intake({ store: catalogueStore(), clock, hostExists: async () => true });
     const submit = (hostId: string, second: number) =>
-      intake.submit([scrape({ a: 1 }, second, hostId)], (id) => id === hostId);
-    await intake.submit([scrape({ a: 1 }, 0, "g")]);
+      intake.native.submit([scrape({ a: 1 }, second, hostId)], { mayReportFor: (id) => id === hostId });
+    await intake.native.submit([scrape({ a: 1 }, 0, "g")]);
     for (const second of [1, 2])
       expect((await submit("g", second)).rejections).toMatchObject([{ reason: "host_not_allowed" }]);
     for (const second of [1, 2]) await submit("h", second);

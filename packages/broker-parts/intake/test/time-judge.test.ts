@@ -16,9 +16,11 @@ async function submitted(judge: Omit<TimeJudge, "heard">, timesMs: readonly numb
   const heard: [string, number][] = [];
   const intake = new Intake({ store, clock });
   const reports = timesMs.map((timestampMs) => encodeReport("h", timestampMs, sample));
-  const outcome = await intake.submit(reports, undefined, false, {
-    ...judge,
-    heard: (hostId, timestampMs) => void heard.push([hostId, timestampMs]),
+  const outcome = await intake.native.submit(reports, {
+    judge: {
+      ...judge,
+      heard: (hostId, timestampMs) => void heard.push([hostId, timestampMs]),
+    },
   });
   return { outcome, heard, intake };
 }

@@ -91,7 +91,7 @@ class Walk {
     const flown = this.#fragments;
     const since = { ms: now };
     this.#openSinceMs.add(since);
-    const outcome = this.#intake.submit(reports);
+    const outcome = this.#intake.native.submit(reports);
     const { fragments, reportIndexes } = plain.read(reports, now);
     const waiting = this.#intake.queued - queued + this.#fragments - flown;
     for (let i = 0; i < waiting; i++) this.#waitingSinceMs.push(now);

@@ -47,10 +47,8 @@ interface LabelChange {
 
 /** Dependencies of {@link MetricsExport}. */
 export interface OtlpDeps {
-  /** Submits reports to the intake. Its rules must accept NaN and infinite values. */
-  readonly submit: ProtocolIntake["submit"];
-  /** Without it, the setting `nativeHistograms` has no effect. */
-  readonly submitHistograms?: ProtocolIntake["submitHistograms"];
+  /** Its rules must accept NaN and infinite values. */
+  readonly intake: ProtocolIntake;
   /** Counts data points or requests that are rejected before they reach the intake. */
   readonly rejected: (reason: string, count: number, detail?: RejectionDetail) => void;
   /** The most samples that may be submitted at a time; by default 5,000. */
@@ -157,10 +155,9 @@ export class MetricsExport {
       nativeDeltas = false,
       streamLabels,
     } = deps.settings?.() ?? {};
-    const canBeNative = deps.submitHistograms !== undefined;
     const former = {
       untilMs: sinceMs,
-      nativeHistograms: canBeNative && nativeHistograms === true,
+      nativeHistograms: nativeHistograms === true,
       streamLabels: streamLabels ?? [],
     };
     return {
@@ -168,8 +165,7 @@ export class MetricsExport {
       keepsNames: deps.keepsNames?.() ?? false,
       promoteResourceAttributes,
       histogramRanges,
-      nativeHistograms:
-        canBeNative && (nativeHistograms ?? (!hasClassicHistograms && histogramRanges.length === 0)),
+      nativeHistograms: nativeHistograms ?? (!hasClassicHistograms && histogramRanges.length === 0),
       nativeDeltas,
       streamLabels,
       ...(sinceMs > 0 && { former }),
@@ -215,7 +211,7 @@ export class MetricsExport {
     };
     if (Array.isArray(part)) {
       for (const { hostId, points } of part) noteInstance(hostId, points);
-      const { refusals, rejections } = await deps.submit(part, mayReportFor, undefined, sender);
+      const { refusals, rejections } = await deps.intake.submit(part, { mayReportFor, sender });
       // The sender has no use for the rejections of stale markers that it did not send.
       if (part[0]?.points[0]?.isEnding !== true) result.add(part, rejections);
       return refusals[0]?.message;
@@ -223,7 +219,7 @@ export class MetricsExport {
     for (const [hostId, points] of Map.groupBy(part.points, ({ resource }) => resource.hostId))
       noteInstance(hostId, points);
     const series = part.points.map(({ native }) => native!);
-    const { refusal, rejections } = await deps.submitHistograms!(series, mayReportFor, undefined, sender);
+    const { refusal, rejections } = await deps.intake.submitHistograms(series, { mayReportFor, sender });
     result.addNative(part.points, rejections);
     return refusal;
   }

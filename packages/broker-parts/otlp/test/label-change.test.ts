@@ -28,18 +28,21 @@ async function exporter(change = { sinceMs, hasClassicHistograms: false }, setti
   const store = new MemoryStore();
   await store.open();
   const clock = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
-  const intake = new Intake({ store, clock }).forProtocol({ nan: "keep" });
+  const intake = new Intake({ store, clock }).forProtocol({ rules: { nan: "keep" } });
   const lines: string[] = [];
   const metrics = new MetricsExport({
-    submit(reports, ...rest) {
-      for (const { samples, timestampMs } of reports as HostReport[])
-        for (const one of samples)
-          lines.push(`${seriesKey(one)} ${(timestampMs - sinceMs) / 1_000} ${one.value}`);
-      return intake.submit(reports, ...rest);
-    },
-    submitHistograms(series, ...rest) {
-      lines.push("native");
-      return intake.submitHistograms!(series, ...rest);
+    intake: {
+      ...intake,
+      submit(reports, ...rest) {
+        for (const { samples, timestampMs } of reports as HostReport[])
+          for (const one of samples)
+            lines.push(`${seriesKey(one)} ${(timestampMs - sinceMs) / 1_000} ${one.value}`);
+        return intake.submit(reports, ...rest);
+      },
+      submitHistograms(series, ...rest) {
+        lines.push("native");
+        return intake.submitHistograms(series, ...rest);
+      },
     },
     draining: new AbortController().signal,
     rejected: (reason, count) => void lines.push(`${count} ${reason}`),

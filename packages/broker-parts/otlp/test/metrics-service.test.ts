@@ -10,10 +10,10 @@ async function exported(request: ExportMetricsServiceRequest) {
   await using store = new MemoryStore();
   await store.open();
   const clock = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
-  const { submit } = new Intake({ store, clock }).forProtocol({ samplesMax: 4, labelsMax: 4 });
+  const intake = new Intake({ store, clock }).forProtocol({ rules: { samplesMax: 4, labelsMax: 4 } });
   const described: MetricMetadata[] = [];
   const exports = new MetricsExport({
-    submit,
+    intake,
     draining: new AbortController().signal,
     samplesMax: () => 4,
     rejected() {},

@@ -58,7 +58,7 @@ async function exported(requests: ExportMetricsServiceRequest[], settings: OtlpS
   const clock = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
   const collisions: Collision[] = [];
   const exports = new MetricsExport({
-    submit: new Intake({ store, clock }).forProtocol({}).submit,
+    intake: new Intake({ store, clock }).native,
     draining: new AbortController().signal,
     rejected() {},
     monotonicNow: () => 0,

@@ -24,14 +24,8 @@ import { type RequestPart, WriteRequest } from "./write-request.ts";
 
 /** Dependencies of {@link createRemoteWrite}. */
 export interface RemoteWriteDeps {
-  /** Submits reports to the intake. Its rules must accept NaN and infinite values. */
-  readonly submit: ProtocolIntake["submit"];
-  /** If it is given, series with many samples stay columns. */
-  readonly submitTables?: ProtocolIntake["submitTables"];
-  /** Without it, native histograms are rejected. */
-  readonly submitHistograms?: ProtocolIntake["submitHistograms"];
-  /** If it is given, known series are passed on without their labels. It must belong to the same intake as `submit`. */
-  readonly slots?: ProtocolIntake["slots"] | undefined;
+  /** Its rules must accept NaN and infinite values. */
+  readonly intake: ProtocolIntake;
   /** Counts samples or requests that are rejected before they reach the intake. */
   readonly rejected: (reason: string, count: number, detail?: RejectionDetail) => void;
   /** Receives the type, help text and unit of metrics. */
@@ -99,10 +93,10 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (filter?.hasReplicas !== true)
         for (const sighting of sampler.inspect(bytes, version, performance.now())) haPairs?.sighted(sighting);
       write = new WriteRequest(bytes, version, hosts, hosts.idOf(caller.name), recent);
-      using tables = deps.submitTables && new HostTables(bytes);
+      using tables = new HostTables(bytes);
       const submit = (part: RequestPart): Promise<PartOutcome> =>
-        submitPart(deps, part, caller, filter?.hasReplicas === true);
-      const parts = write.parts(deps.samplesMax?.(), tables, new SentHistograms(), deps.slots?.dictionaryOf);
+        submitPart(deps.intake, part, caller, filter?.hasReplicas === true);
+      const parts = write.parts(deps.samplesMax?.(), tables, new SentHistograms(), deps.intake.dictionaryOf);
       for await (const [part, outcome] of scheduler.run(parts, submit)) {
         if (outcome.refusal !== undefined) throw new Refusal(503, outcome.refusal);
         ("histograms" in part ? histograms : samples).add(outcome);
@@ -160,7 +154,7 @@ interface PartOutcome {
 }
 
 async function submitPart(
-  deps: RemoteWriteDeps,
+  intake: ProtocolIntake,
   part: RequestPart,
   { address, mayReportFor }: Caller,
   mayOverlap: boolean,
@@ -171,19 +165,14 @@ async function submitPart(
     address,
     ...(!mayOverlap && { conflictCheck: "bounded" as const }),
   };
+  const options = { mayReportFor, sender };
   if ("histograms" in part) {
-    const outcome = await deps.submitHistograms?.(part.histograms, mayReportFor, undefined, sender);
-    if (outcome !== undefined) return { ...outcome, rejected: outcome.rejections.length };
-    const rejected = part.histograms.reduce((sum, { samples }) => sum + samples.length, 0);
-    const message = "this receiver stores only classic histograms";
-    deps.rejected("native_histogram", rejected, { address, message });
-    return { stored: 0, rejected, rejections: [{ hostId: part.histograms[0]!.hostId, name: "", message }] };
+    const outcome = await intake.submitHistograms(part.histograms, options);
+    return { ...outcome, rejected: outcome.rejections.length };
   }
   const { refusals, rejections } = await ("tables" in part
-    ? deps.submitTables!(part.tables, mayReportFor, undefined, sender)
-    : "slotReports" in part
-      ? deps.slots!.submit(part.slotReports, mayReportFor, undefined, sender)
-      : deps.submit(part.reports, mayReportFor, undefined, sender));
+    ? intake.submitTables(part.tables, options)
+    : intake.submit("slotReports" in part ? part.slotReports : part.reports, options));
   let rejected = 0;
   for (const { reportIndex, sampleIndex } of rejections)
     rejected += sampleIndex === undefined ? part.sampleCounts[reportIndex]! : 1;

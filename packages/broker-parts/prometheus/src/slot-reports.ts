@@ -1,5 +1,6 @@
 import { Memory } from "@mon/base";
-import type { SlotIntake, SlotReport } from "@mon/intake/internal";
+import type { ProtocolIntake } from "@mon/intake";
+import type { SlotReport } from "@mon/intake/internal";
 import { fieldEnd, type SampleSlots, type SeriesDictionary, varintEnd } from "@mon/store/driver";
 import { allocateSlots } from "@mon/store/internal";
 import { matchSeries } from "./match-series.ts";
@@ -47,7 +48,7 @@ const encoded = new Memory(new Uint8Array(65_536));
 export class SlotReports {
   readonly #request: DataView;
   readonly #sample: SentSample;
-  readonly #dictionaryOf: SlotIntake["dictionaryOf"];
+  readonly #dictionaryOf: ProtocolIntake["dictionaryOf"];
   readonly #hosts = new Map<string, OpenHost | undefined>();
   #reports: OpenReport[] = [];
   /** The host and the slot of the last series that was found. */
@@ -58,7 +59,7 @@ export class SlotReports {
   #samples = 0;
   #bytes = 0;
 
-  constructor(request: Buffer, dictionaryOf: SlotIntake["dictionaryOf"]) {
+  constructor(request: Buffer, dictionaryOf: ProtocolIntake["dictionaryOf"]) {
     this.#request = new Memory(request).view;
     this.#sample = new SentSample(request);
     this.#dictionaryOf = dictionaryOf;

@@ -1,6 +1,6 @@
 import { Memory } from "@mon/base";
-import type { HostNames, MetricMetadata } from "@mon/intake";
-import { partsOf, type SlotIntake, type TablePart } from "@mon/intake/internal";
+import type { HostNames, MetricMetadata, ProtocolIntake } from "@mon/intake";
+import { partsOf, type TablePart } from "@mon/intake/internal";
 import { readHistogram } from "./histograms/message.ts";
 import type { HistogramPart, SentHistograms } from "./histograms/sent-histograms.ts";
 import { HostReports, type WritePart } from "./host-reports.ts";
@@ -93,13 +93,13 @@ export class WriteRequest {
     samplesMax: number | undefined,
     tables: HostTables | undefined,
     histograms: SentHistograms,
-    dictionaryOf?: SlotIntake["dictionaryOf"],
+    dictionaryOf?: ProtocolIntake["dictionaryOf"],
   ): Generator<RequestPart, void, void>;
   *parts(
     samplesMax: number = partSamplesMax,
     tables?: HostTables,
     histograms?: SentHistograms,
-    dictionaryOf?: SlotIntake["dictionaryOf"],
+    dictionaryOf?: ProtocolIntake["dictionaryOf"],
   ): Generator<RequestPart, void, void> {
     this.#histograms = histograms;
     this.#slots = dictionaryOf && new SlotReports(this.#bytes, dictionaryOf);

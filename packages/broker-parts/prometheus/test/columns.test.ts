@@ -46,7 +46,7 @@ async function setUp({ hasColumns, rules, seriesMax = 1_000, deps }: Setup) {
   );
   const counters = createCounters();
   const sender = { protocol: "remote_write" };
-  const live = intake.forProtocol({});
+  const live = intake.forProtocol({ counters });
   return {
     stored,
     async write(all: readonly SentSeries[], version: 1 | 2 = 1): Promise<Outcome[]> {
@@ -59,15 +59,15 @@ async function setUp({ hasColumns, rules, seriesMax = 1_000, deps }: Setup) {
       ))
         outcomes.push(
           "tables" in part
-            ? await live.submitTables!(part.tables, mayReportFor, counters, sender)
-            : await live.submit(part.reports, mayReportFor, counters, sender),
+            ? await live.submitTables(part.tables, { mayReportFor, sender })
+            : await live.submit(part.reports, { mayReportFor, sender }),
         );
       return outcomes;
     },
     async import(all: readonly SentSeries[]) {
-      const history = intake.forHistory({ exactTimestamps: true });
+      const history = intake.forProtocol({ rules: { exactTimestamps: true }, isHistory: true });
       const importer = new Importer({
-        ...history,
+        intake: history,
         describe: () => {},
         bufferBytesMax: 1e7,
         clock,

@@ -37,10 +37,10 @@ async function setUp({
   const store = new MemoryStore();
   await store.open();
   const intake = new Intake({ store, clock: stopped, ...deps });
-  const history = intake.forHistory(rules);
-  const runWith = (submit: typeof history.submit) => {
+  const history = intake.forProtocol({ rules, isHistory: true });
+  const runWith = (entry: typeof history) => {
     const importer = new Importer({
-      submit,
+      intake: entry,
       describe: () => {},
       bufferBytesMax,
       clock: hurried,
@@ -52,7 +52,12 @@ async function setUp({
       return tally;
     };
   };
-  return { store, intake, run: runWith(history.submit), dryRun: runWith(history.check) };
+  return {
+    store,
+    intake,
+    run: runWith(history),
+    dryRun: runWith(intake.forProtocol({ rules, isHistory: true, isDryRun: true })),
+  };
 }
 
 function samplesOf({ labels, samples }: SentSeries): SeriesSamples {
@@ -102,7 +107,7 @@ it("stores the same series for the same hosts as remote write, whatever the size
     fc.asyncProperty(sent, fc.constantFrom(1, 2_000, 1e6), async (all, bufferBytesMax) => {
       const [imported, written] = [await setUp({ bufferBytesMax }), await setUp()];
       const hosts = new HostNames();
-      const { submit } = written.intake.forProtocol(rules);
+      const { submit } = written.intake.forProtocol({ rules: rules });
       // Each sample is a request of its own, because these rules reject a series that a report repeats.
       for (const one of all.flatMap(({ labels, samples }) =>
         samples.map((sample) => ({ labels, samples: [sample] })),
@@ -277,7 +282,9 @@ it("stops reading while the store is busy, so that a live report waits behind a 
     })(),
   );
   await vi.waitFor(() => expect(intake.queued).toBeGreaterThan(0), waiting);
-  const live = intake.submit([{ hostId: "live", timestampMs: nowMs, samples: [{ name: "up", value: 1 }] }]);
+  const live = intake.native.submit([
+    { hostId: "live", timestampMs: nowMs, samples: [{ name: "up", value: 1 }] },
+  ]);
   expect(read).toBeLessThan(150);
   gate.resolve();
   expect([(await live).samplesStored, (await importing).stored]).toEqual([1, 300_000]);

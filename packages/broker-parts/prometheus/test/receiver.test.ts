@@ -7,7 +7,6 @@ import { MemoryStore } from "@mon/store";
 import snappy from "snappyjs";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/harness/encode-write.ts";
-import { histogramOf } from "../../../../tools/harness/histograms.ts";
 import { createRemoteWrite } from "../src/remote-write.ts";
 
 /**
@@ -25,9 +24,8 @@ beforeAll(async () => {
   const clock = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
   const current = { write: (fragments: Parameters<MemoryStore["write"]>[0]) => store.write(fragments) };
   const intake = new Intake({ store: current, clock }, { dedupBytesMax: 0 });
-  const { submit } = intake.forProtocol({ nan: "keep", infinite: "keep" });
   const route = createRemoteWrite({
-    submit,
+    intake: intake.forProtocol({ rules: { nan: "keep", infinite: "keep" } }),
     budget: new ByteBudget(50_000),
     bodyBytesMax: 100_000,
     draining: new AbortController().signal,
@@ -123,18 +121,6 @@ describe.each([
   it("takes samples out of order, and again", async () => {
     for (const timestampMs of [nowMs, nowMs - 60_000, nowMs])
       expect((await send([{ labels, samples: [[timestampMs, 1]] }])).status).toBe(204);
-  });
-
-  it("rejects native histograms if it cannot submit them, and stores the samples beside them", async () => {
-    const response = await send([
-      { ...up(labels), histograms: [{ timestampMs: 1, histogram: histogramOf({}) }] },
-    ]);
-    expect([response.status, await response.text()]).toEqual([
-      400,
-      expect.stringContaining("1 native histogram rejected"),
-    ]);
-    expect(rejected).toEqual(new Map([["native_histogram", 1]]));
-    expect(await storedSeries()).toHaveLength(1);
   });
 });
 

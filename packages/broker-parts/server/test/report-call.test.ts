@@ -71,6 +71,7 @@ class Harness implements AsyncDisposable {
     server.on("request", (request, response) => {
       const call = new ReportCall(request, response, {
         intake: { submit: submit ?? (() => new Promise((resolve) => harness.open.push(resolve))) },
+        sending: (mayQueue) => ({ mayQueue }),
         admission: new Admission(harness.connection, harness.broker),
         acked: () => harness.acked++,
         refused: (reports) => {
@@ -328,9 +329,11 @@ describe("a fault in the middle of a report call", () => {
     const store = new MemoryStore();
     await store.open();
     const intake = new Intake({ store, clock: systemClock });
-    intake.submit = () => {
-      throw new TypeError("secret");
-    };
+    Object.assign(intake.native, {
+      submit() {
+        throw new TypeError("secret");
+      },
+    });
     const telemetry = new Telemetry(systemClock, intake.counters);
     const logged: unknown[] = [];
     const note = (...line: unknown[]): void => void logged.push(line);
@@ -339,6 +342,7 @@ describe("a fault in the middle of a report call", () => {
     const monitor = new MonitorHandlers({
       identity: { brokerId: "b", version: "0.0.0" },
       intake,
+      scrapeIntake: intake.native,
       budget,
       metadataWriter: new MetadataWriter({ store, logger }),
       liveness: new Liveness(),

@@ -30,7 +30,7 @@ async function open(rules: Partial<IntakeRules> = {}, deps: Partial<IntakeDeps> 
   const store = new MemoryStore();
   await store.open();
   const intake = new Intake({ store, clock: systemClock, allowsColumns: () => true, ...deps }, { rules });
-  const protocol = intake.forProtocol({ utf8Names: true });
+  const protocol = intake.forProtocol({ rules: { utf8Names: true } });
   const view: QueryView = {
     ...new StoreSource(store).view(),
     // It reduces samples as the members of a cluster do.
@@ -52,7 +52,7 @@ async function open(rules: Partial<IntakeRules> = {}, deps: Partial<IntakeDeps> 
     protocol,
     warnings,
     write: (...samples: HistogramSample[]) =>
-      protocol.submitHistograms!([{ hostId: "web-1", series, samples }]),
+      protocol.submitHistograms([{ hostId: "web-1", series, samples }]),
     writeFloats: (hostId: string, minutes: readonly number[]) =>
       protocol.submit(
         minutes.map((value) => ({
@@ -138,7 +138,7 @@ describe("native histograms", () => {
       series,
       samples: [at(0, one)],
     }));
-    expect(await protocol.submitHistograms!(all)).toMatchObject({
+    expect(await protocol.submitHistograms(all)).toMatchObject({
       stored: 2,
       rejections: [{ seriesIndex: 2, reason: "duplicate_series" }],
     });
@@ -168,7 +168,7 @@ describe("native histograms", () => {
     ]);
     expect(asFloat.rejections).toMatchObject([{ message: "the label __mon_part__ is reserved: rename it" }]);
     expect(
-      await protocol.submitHistograms!([{ hostId: "web-1", series: forged, samples: [at(0, small)] }]),
+      await protocol.submitHistograms([{ hostId: "web-1", series: forged, samples: [at(0, small)] }]),
     ).toMatchObject({ stored: 0 });
     expect(await read({ matchers: parseSelector('{__mon_part__=~".+"}') })).toEqual([]);
     expect(await read({ matchers: parseSelector('latency{__mon_part__!="p1"}') })).toEqual([
@@ -181,7 +181,7 @@ describe("native histograms", () => {
     const sent = [2_500, 900, 900, 900].map((buckets) =>
       at(0, histogramOf(new Array(buckets).fill(1), { schema: 8 })),
     );
-    await protocol.submitHistograms!(
+    await protocol.submitHistograms(
       sent.map((sample, i) => ({
         hostId: "web-1",
         series: { name: "latency", labels: { path: `/${i}` } },

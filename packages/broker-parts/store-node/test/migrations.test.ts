@@ -116,7 +116,7 @@ it("a migration waits for reports on their way to its source, and loses none bef
   };
   const intake = new Intake({ store: source, clock: systemClock });
   const submit = (hostId: string) =>
-    intake.submit([{ hostId, timestampMs: Date.now(), samples: [{ name: "v", value: 1 }] }]);
+    intake.native.submit([{ hostId, timestampMs: Date.now(), samples: [{ name: "v", value: 1 }] }]);
   const stores = { memory: source, "redis://a:1": target };
   const writeTo: MigrationsUse["writeTo"] = (store) => intake.writeTo(store);
   const { migrations, moving } = migrationsOf(temp.path, undefined, stores, undefined, writeTo);

@@ -46,7 +46,8 @@ export async function startedOn(
     store,
     clock,
     // The history of hosts is not looked at here.
-    intake: () => ({ submit: async () => ({ refusals: [], rejections: [] }) }) as unknown as Intake,
+    intake: () =>
+      ({ native: { submit: async () => ({ refusals: [], rejections: [] }) } }) as unknown as Intake,
     source: new StoreSource(store),
     liveness: { lastHeartbeatMs: () => 0 },
     draining: new AbortController().signal,

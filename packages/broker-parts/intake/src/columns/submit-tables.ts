@@ -38,18 +38,6 @@ export async function submitTables(tables: readonly SampleTable[], sink: TableSi
   return { ...total };
 }
 
-/** Like {@link submitTables}, for a receiver that accepts only reports. */
-export function submitAsReports(
-  tables: readonly SampleTable[],
-  submit: (reports: readonly Uint8Array[]) => Promise<Outcome>,
-): Promise<Outcome> {
-  return submitTables(tables, {
-    columnsBeforeMs: Number.NEGATIVE_INFINITY,
-    samplesMax: Number.POSITIVE_INFINITY,
-    submit,
-  });
-}
-
 function* batchesOf(ranges: Iterable<RowRange>, samplesMax: number): Generator<RowRange[], void, void> {
   let batch: RowRange[] = [];
   let samples = 0;

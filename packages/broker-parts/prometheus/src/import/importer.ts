@@ -10,7 +10,6 @@ import {
   type Outcome,
   type ProtocolIntake,
 } from "@mon/intake";
-import { submitAsReports } from "@mon/intake/internal";
 import { type Caller, ConcurrencyLimiter, stopping } from "@mon/rpc";
 import { type FamilyMetadata, MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
 import { type KnownReplicas, replicaLabelRemover } from "../ha/stored-labels.ts";
@@ -21,12 +20,8 @@ import { type ImportPart, SeriesBuffer } from "./series-buffer.ts";
 
 /** Dependencies of {@link Importer}. */
 export interface ImporterDeps {
-  /** Submits reports as history, with the validation rules of remote write and `exactTimestamps`. It must accept 1 MiB at a time. */
-  readonly submit: ProtocolIntake["submit"];
-  /** If it is given, it is used instead of `submit`, so that samples stay columns. */
-  readonly submitTables?: ProtocolIntake["submitTables"];
-  /** Without it, an import fails at its first native histograms. */
-  readonly submitHistograms?: ProtocolIntake["submitHistograms"];
+  /** Takes history, with the validation rules of remote write and `exactTimestamps`. It must accept 1 MiB at a time. */
+  readonly intake: ProtocolIntake;
   /** With it, series lose their replica label as in remote write. An import takes no part in elections. */
   readonly haPairs?: KnownReplicas;
   readonly describe: DescribeMetrics;
@@ -153,11 +148,8 @@ export class Importer {
 
   /** Submits a part until nothing of it is refused, or the attempts are used up. Never rejects. */
   async #submit({ tables }: ImportPart, caller: ImportCaller, ended: AbortSignal): Promise<Outcome> {
-    const sender = senderOf(caller);
-    const { mayReportFor } = caller;
-    const submit = (): Promise<Outcome> =>
-      this.#deps.submitTables?.(tables, mayReportFor, undefined, sender) ??
-      submitAsReports(tables, (reports) => this.#deps.submit(reports, mayReportFor, undefined, sender));
+    const options = { mayReportFor: caller.mayReportFor, sender: senderOf(caller) };
+    const submit = (): Promise<Outcome> => this.#deps.intake.submitTables(tables, options);
     return await this.#retrying(submit, ({ refusals }) => refusals.length > 0, ended);
   }
 
@@ -168,11 +160,9 @@ export class Importer {
     signal: AbortSignal,
   ): Promise<void> {
     if (series.length === 0) return;
-    const { submitHistograms, draining } = this.#deps;
-    if (submitHistograms === undefined)
-      throw new ConnectError("this importer cannot store native histograms", Code.Unimplemented);
+    const { intake, draining } = this.#deps;
     const outcome = await this.#retrying(
-      () => submitHistograms(series, caller.mayReportFor, undefined, senderOf(caller)),
+      () => intake.submitHistograms(series, { mayReportFor: caller.mayReportFor, sender: senderOf(caller) }),
       ({ refusal }) => refusal !== undefined,
       AbortSignal.any([signal, draining]),
     );

@@ -39,13 +39,14 @@ import type { Liveness } from "./liveness.ts";
 import type { MetadataWriter } from "./metadata-writer.ts";
 import { answerReports } from "./report-answers.ts";
 import { mayQueue } from "./report-batch.ts";
+import type { Sending } from "./report-stream.ts";
 
 /** Dependencies of {@link MonitorHandlers}. */
 export interface MonitorDeps {
   readonly identity: BrokerIdentity;
   readonly intake: Intake;
-  /** The rules for batches of scraped samples. By default they are checked like any other batch. */
-  readonly scrapeProtocol?: ProtocolIntake | undefined;
+  /** The entry for batches of scraped samples. */
+  readonly scrapeIntake: ProtocolIntake;
   /** Returns the {@link TimeJudge} for reports from a sender, given its address and, if it sent one, its machine's boot id. */
   readonly judgeOf?: ((address: string, bootId: string | undefined) => TimeJudge) | undefined;
   readonly budget: ByteBudget;
@@ -127,9 +128,10 @@ export class MonitorHandlers {
     telemetry.streams++;
     try {
       yield* answerReports(batches, {
-        ...this.#intakesFor(caller, context.requestHeader.get(bootIdHeader)),
+        intake: this.#deps.intake.native,
+        scrapeIntake: this.#deps.scrapeIntake,
+        sending: this.#sendingOf(caller, context.requestHeader.get(bootIdHeader)),
         admission: new Admission(connectionBudget, budget),
-        mayReportFor: caller?.mayReportFor,
         acked: (durationMs) => telemetry.ackLatency.record(durationMs),
         refused: (reports) => this.#countRefused(reports, caller),
         refusedAtStop: () => this.#countRefusedAtStop(caller),
@@ -151,9 +153,10 @@ export class MonitorHandlers {
     const { budget, telemetry, draining, messageBytesMax } = this.#deps;
     telemetry.streams++;
     const call = new ReportCall(request, response, {
-      ...this.#intakesFor(connection.caller, request.headers[bootIdHeader]),
+      intake: this.#deps.intake.native,
+      scrapeIntake: this.#deps.scrapeIntake,
+      sending: this.#sendingOf(connection.caller, request.headers[bootIdHeader]),
       admission: new Admission(connection.budget, budget),
-      mayReportFor: connection.caller?.mayReportFor,
       assertAllowed: () => connection.caller?.assertAllowed(),
       acked: (durationMs) => telemetry.ackLatency.record(durationMs),
       refused: (reports) => this.#countRefused(reports, connection.caller),
@@ -191,9 +194,9 @@ export class MonitorHandlers {
       this.#countRefused(reports.length, caller);
       return refusedOutcome(reports.length, refusal);
     }
-    const { intake } = this.#intakesFor(caller, context.requestHeader.get(bootIdHeader), "always");
+    const sending = this.#sendingOf(caller, context.requestHeader.get(bootIdHeader), "always");
     try {
-      const outcome = await intake.submit(reports, caller?.mayReportFor, mayQueue(batch));
+      const outcome = await this.#deps.intake.native.submit(reports, sending(mayQueue(batch)));
       telemetry.ackLatency.record(performance.now() - arrivedAt);
       return outcome;
     } finally {
@@ -201,20 +204,17 @@ export class MonitorHandlers {
     }
   }
 
-  /** The intakes for native and for scraped reports, with the time judge for a caller. Streams get no check for conflicts. */
-  #intakesFor(
+  /** Returns the options for a caller's batches. Streams get no check for conflicts. */
+  #sendingOf(
     caller: Caller | undefined,
     bootId: string | string[] | null | undefined,
     conflictCheck?: CheckedSender["conflictCheck"],
-  ): Record<"intake" | "scrapeIntake", Pick<Intake, "submit">> {
-    const { intake, judgeOf, scrapeProtocol } = this.#deps;
+  ): Sending {
+    const { judgeOf } = this.#deps;
     const judge = caller && judgeOf?.(caller.address, typeof bootId === "string" ? bootId : undefined);
     const sender = { ...senderOf(caller), conflictCheck };
-    const intakeOf = (protocol: ProtocolIntake | undefined): Pick<Intake, "submit"> => ({
-      submit: (reports, mayReportFor, mayQueue) =>
-        intake.submit(reports, mayReportFor, mayQueue, judge, protocol, sender),
-    });
-    return { intake: intakeOf(undefined), scrapeIntake: intakeOf(scrapeProtocol) };
+    const mayReportFor = caller?.mayReportFor;
+    return (mayQueue) => ({ mayReportFor, mayQueue, judge, sender });
   }
 
   /** Counts a batch that was not admitted, which the intake does not see. */

@@ -1,4 +1,4 @@
-import type { Intake, Outcome } from "@mon/intake";
+import type { Outcome, ProtocolIntake, SubmitOptions } from "@mon/intake";
 import { stopping } from "@mon/rpc";
 import { type Admission, refusedOutcome } from "./admission.ts";
 import { mayQueue, type ReportBatch } from "./report-batch.ts";
@@ -6,14 +6,17 @@ import { mayQueue, type ReportBatch } from "./report-batch.ts";
 /** Maximum number of a stream's batches without a sent response. At the limit the stream is not read (R8). */
 const unansweredMax = 256;
 
+/** Returns the options for a batch of one caller. */
+export type Sending = (mayQueue: boolean) => SubmitOptions;
+
 /** Dependencies of {@link ReportStream}. */
 export interface ReportStreamDeps {
-  readonly intake: Pick<Intake, "submit">;
-  /** The intake for batches of scraped samples; by default `intake`. */
-  readonly scrapeIntake?: Pick<Intake, "submit"> | undefined;
+  readonly intake: Pick<ProtocolIntake, "submit">;
+  /** The intake for batches of scraped samples. */
+  readonly scrapeIntake: Pick<ProtocolIntake, "submit">;
   readonly admission: Admission;
-  /** Asked for the host of each report; absent when the caller may report for all. */
-  readonly mayReportFor?: ((hostId: string) => boolean) | undefined;
+  /** Describes the caller. */
+  readonly sending: Sending;
   /** Called with each batch's time from arrival to outcome, in milliseconds. */
   readonly acked: (durationMs: number) => void;
   /** Called with the number of reports in each batch that admission refused. */
@@ -125,15 +128,15 @@ export class ReportStream {
   }
 
   #submit(batch: ReportBatch, bytes: number, arrivedAt: number): void {
-    const { admission, mayReportFor, acked } = this.#deps;
-    const intake = (batch.scraped ? this.#deps.scrapeIntake : undefined) ?? this.#deps.intake;
+    const { admission, sending, acked } = this.#deps;
+    const intake = batch.scraped ? this.#deps.scrapeIntake : this.#deps.intake;
     const failed = (error: unknown): void => {
       admission.leave(bytes);
       this.#unanswered--;
       this.fail(error);
     };
     try {
-      void intake.submit(batch.reports, mayReportFor, mayQueue(batch)).then((outcome) => {
+      void intake.submit(batch.reports, sending(mayQueue(batch))).then((outcome) => {
         admission.leave(bytes);
         acked(performance.now() - arrivedAt);
         this.#transport.answer(batch, outcome);
