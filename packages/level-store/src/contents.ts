@@ -2,11 +2,10 @@ import { type Expiry, type PackResult, type Partition, StoreError } from "@mon/s
 import type { Catalogue, HostRecords, Piece, PieceName } from "@mon/store/driver";
 import { BatchLog } from "./database/batch-log.ts";
 import type { Database } from "./database/database.ts";
-import { FormatUpgrade } from "./database/format-upgrade.ts";
 import { endOfSpace, hostKey, singleKey, space } from "./database/key.ts";
 import { KnownLosses, putLoss } from "./database/known-losses.ts";
 import { jsonPayload } from "./database/record.ts";
-import { type DirectoryFormat, encodeVersion, formatVersion, versionKey } from "./database/version.ts";
+import { encodeVersion, formatVersion, versionKey } from "./database/version.ts";
 import { Deleter } from "./deletes/deleter.ts";
 import type { DiskProgress } from "./disk-progress.ts";
 import type { DiskReserve } from "./disk-reserve.ts";
@@ -21,11 +20,7 @@ import { StoredHosts } from "./hosts/stored-hosts.ts";
 import { BufferPool, bufferBytes } from "./journal/buffer-pool.ts";
 import { HighWaterFile } from "./journal/high-water.ts";
 import { Journal } from "./journal/journal.ts";
-import {
-  compatibleJournalVersion,
-  journalVersion,
-  journalVersionWithoutColumns,
-} from "./journal/journal-file.ts";
+import { journalVersion } from "./journal/journal-file.ts";
 import { JournalFiles } from "./journal/journal-files.ts";
 import { Merger } from "./merge/merger.ts";
 import type { LevelStoreOptions } from "./options.ts";
@@ -57,8 +52,6 @@ export interface ContentsDeps {
   readonly options: Required<LevelStoreOptions>;
   readonly now: () => number;
   readonly maker: ChunkMaker;
-  readonly allowedFormat: () => DirectoryFormat;
-  readonly allowsColumns: () => boolean;
   readonly retentionMs: () => number;
   readonly expiry: () => Expiry | undefined;
   readonly reserve: Pick<DiskReserve, "refusal" | "floorBytes"> | undefined;
@@ -99,7 +92,6 @@ export class Contents {
   readonly segments: SegmentList;
   readonly partitionCache: PartitionCache = new PartitionCache();
   readonly merger: Merger;
-  readonly upgrade: FormatUpgrade;
   readonly deleter: Deleter;
   readonly retirer: Retirer;
   /** What reads of retired series need. */
@@ -119,7 +111,6 @@ export class Contents {
   /** The hosts of the imports of chunks that are under way. */
   readonly #importing: string[] = [];
   #lastOrdinal: number;
-  #hasColumnFormat: boolean;
   /** The tail of the queue that runs maintenance tasks (flushes, trims, evictions and removals) one at a time. */
   #maintenance: Promise<unknown> = Promise.resolve();
 
@@ -144,7 +135,6 @@ export class Contents {
     this.segments.expiry = deps.expiry;
     this.#burst = new Burst(options.generationBytes / 8);
     this.#hosts = recovered.hosts;
-    this.#hasColumnFormat = recovered.generations.at(-1)?.version === journalVersion;
     this.#lastOrdinal = recovered.lastOrdinal;
     const onFailure = (failure: StoreError): void => {
       this.#end.abort(failure);
@@ -179,16 +169,7 @@ export class Contents {
       exclusively: (task) => this.#exclusively(task),
       signal: this.#end.signal,
     });
-    this.upgrade = new FormatUpgrade(
-      {
-        batches: this.#batches,
-        allowedFormat: deps.allowedFormat,
-        onUpgrade: recovered.isNew ? () => {} : deps.onUpgrade,
-      },
-      recovered.version,
-    );
     this.merger = new Merger({
-      upgrade: this.upgrade,
       database,
       batches: this.#batches,
       segments: this.segments,
@@ -214,7 +195,6 @@ export class Contents {
     const shared = {
       ...this.retired,
       signal: this.#end.signal,
-      upgrade: this.upgrade,
       merger: this.merger,
       burst: this.#burst,
       cache: this.#cache,
@@ -257,8 +237,7 @@ export class Contents {
       flusher: this.#flusher,
       resumption,
       retirer: this.retirer,
-      newGeneration: (firstSequence, entries) =>
-        this.#newGeneration(this.upgrade.format, firstSequence, entries),
+      newGeneration: (firstSequence, entries) => this.#newGeneration(firstSequence, entries),
       signal: this.#end.signal,
     });
     this.deleter = new Deleter(
@@ -292,7 +271,7 @@ export class Contents {
   /** Retired series are found through the indexes of segments, and chunks have none. */
   #mayRetire(hostId: string): boolean {
     const { hasChunks, chunkFilter } = this.merger;
-    if (!this.upgrade.isDone || this.deleter.isDeleting || this.#importing.includes(hostId)) return false;
+    if (this.deleter.isDeleting || this.#importing.includes(hostId)) return false;
     return !hasChunks || chunkFilter.hostsOf({ hostIds: [hostId] })?.length === 0;
   }
 
@@ -300,33 +279,23 @@ export class Contents {
    * Builds the head. Writing continues in the last recovered generation, unless the journal had failed or its version is no longer
    * written.
    */
-  #headOf({ generations, journal, version }: Recovered): Head {
+  #headOf({ generations, journal }: Recovered): Head {
     const isGivenUp = this.#deps.acknowledged !== undefined;
     const tail = generations.at(-1);
-    if (tail !== undefined && !isGivenUp && tail.version >= compatibleJournalVersion)
-      return new Head(generations, this.catalogue);
-    // `begin` records this format before it writes to the journal.
-    const format = Math.max(version.format, this.#deps.allowedFormat());
-    return new Head([...generations, this.#newGeneration(format, journal.lastSequence + 1)], this.catalogue);
+    if (tail?.version === journalVersion && !isGivenUp) return new Head(generations, this.catalogue);
+    return new Head([...generations, this.#newGeneration(journal.lastSequence + 1)], this.catalogue);
   }
 
   /** @param entries - the entry count of the previous generation, as an estimate of the capacity */
-  #newGeneration(format: number, firstSequence: number, entries?: number): Generation {
-    const newest = this.#allowsColumns() ? journalVersion : journalVersionWithoutColumns;
+  #newGeneration(firstSequence: number, entries?: number): Generation {
     const origin = {
-      version: format < formatVersion ? compatibleJournalVersion : newest,
+      version: journalVersion,
       ordinal: ++this.#lastOrdinal,
       firstSequence,
       file: this.#files.acquire(),
       begunMs: this.#deps.now(),
     };
     return new Generation(origin, entries === undefined ? undefined : Math.ceil(1.25 * entries));
-  }
-
-  /** Once a journal file has the format with columns, all later ones have it, because writes of columns may be waiting. */
-  #allowsColumns(): boolean {
-    this.#hasColumnFormat ||= this.#deps.allowsColumns();
-    return this.#hasColumnFormat;
   }
 
   /** Reads back what a database and its journal hold. Call {@link begin} next. */
@@ -364,18 +333,20 @@ export class Contents {
    */
   async begin(): Promise<void> {
     const { isNew, version, found, unreadable, generations } = this.#recovered;
+    const isOutdated = version.format < formatVersion;
     const { tableLosses } = this.database;
     const wasDamaged = found.length > 0 || unreadable.length > 0 || tableLosses.areNew;
     try {
       // A killed process may have written records without syncing them. New records must not depend on unsynced ones.
       for (const { file } of generations) await (await file).sync();
       await this.#batches.append((batch) => {
-        if (isNew) batch.put(versionKey, encodeVersion(version));
+        // Releases that know only format 2 refuse format 3, so it is recorded before the first segment is written.
+        if (isNew || isOutdated) batch.put(versionKey, encodeVersion({ ...version, format: formatVersion }));
         const undated = this.segments.undated.splice(0);
         for (const segment of wasDamaged ? this.segments.all : undated) putSegment(batch, segment);
         for (const loss of found) putLoss(batch, loss);
       });
-      await this.upgrade.attempt();
+      if (isOutdated) this.#deps.onUpgrade();
       await this.journal.prove();
       if (wasDamaged) {
         await this.#writeHosts(this.catalogue.hostIds());
@@ -432,7 +403,6 @@ export class Contents {
     );
     if (this.#deps.reserve?.refusal !== undefined) await this.#shrinkJournal();
     else if (this.#burst.takeEnded(this.#deps.now())) await this.#shrink();
-    await this.upgrade.attempt();
     const result = await this.merger.pack(closedBeforeMs);
     // A pack ends early, without an error, when the store closes.
     await this.#packRetired().catch((error: unknown) => {

@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-export { type DirectoryFormat, formatVersion } from "./database/version.ts";
+export { formatVersion } from "./database/version.ts";
 export type { DiskHealth } from "./disk-progress.ts";
 export {
   LevelStore,

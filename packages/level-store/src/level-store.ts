@@ -53,11 +53,9 @@ import {
   payloadBytesOf,
   type WriteScreen,
   withDamage,
-  writeFragments,
 } from "@mon/store/internal";
 import { fingerprintsOf } from "./checksums/fingerprints.ts";
 import type { Contents } from "./contents.ts";
-import { type DirectoryFormat, formatVersion } from "./database/version.ts";
 import type { DiskHealth } from "./disk-progress.ts";
 import { restOfPiece } from "./expiry/piece-expiry.ts";
 import { failureOf } from "./failure.ts";
@@ -94,16 +92,6 @@ export interface LevelStoreDeps {
   readonly wait?: (ms: number, signal: AbortSignal) => Promise<void>;
   /** The worker threads, for stores that share them; by default the store starts and ends its own. */
   readonly maker?: ChunkMaker;
-  /**
-   * The newest format that the directory may have now; 3 by default. While it returns 2, a directory of format 2 stays readable by
-   * earlier releases. It is asked at each flush and `pack`. A directory of format 3 keeps that format.
-   */
-  readonly directoryFormat?: () => DirectoryFormat;
-  /**
-   * Whether new journal files may have the format with columns, which releases up to 0.2.0 cannot open. Until then, columns are
-   * written row by row. By default they may.
-   */
-  readonly allowsColumns?: () => boolean;
   /** How long samples are kept, in milliseconds. A segment spans at most a tenth of it. By default a segment spans a day. */
   readonly retentionMs?: () => number;
   /**
@@ -178,8 +166,6 @@ export class LevelStore extends BaseStore implements CompleteStore {
       wait,
       maker: this.#maker,
       options: this.#options,
-      allowedFormat: deps.directoryFormat ?? (() => formatVersion),
-      allowsColumns: deps.allowsColumns ?? (() => true),
       retentionMs: deps.retentionMs ?? (() => Number.POSITIVE_INFINITY),
       expiry: deps.expiry ?? (() => undefined),
       keepsReserve: deps.keepsReserve ?? false,
@@ -270,10 +256,7 @@ export class LevelStore extends BaseStore implements CompleteStore {
     // A flush may take some of the fragments before the write has ended.
     contents.writeTimes.note(fragments, this.#deps.now());
     try {
-      const { writer } = contents;
-      const write: CompleteStore["write"] = (some) =>
-        writer.write(some, isLimited, (reason) => this.#retry(reason), screen);
-      return await writeFragments({ write, writesColumns: writer.writesColumns }, fragments);
+      return await contents.writer.write(fragments, isLimited, (reason) => this.#retry(reason), screen);
     } finally {
       contents.writeTimes.note(fragments, this.#deps.now());
       this.changes.note(fragments);
@@ -459,7 +442,7 @@ export class LevelStore extends BaseStore implements CompleteStore {
 
   /**
    * Converts chunks to segments and does the merges that are due, in the background thread. The journal is flushed first when all of
-   * its reports have ended, or have been there for `generationAgeMs`. A directory of format 2 is upgraded if that is allowed now.
+   * its reports have ended, or have been there for `generationAgeMs`.
    *
    * @returns what was flushed, converted and merged since the last call, also in the background
    * @throws {StoreError} STORE_UNAVAILABLE; what was merged by then stays merged

@@ -9,7 +9,7 @@ import type { Database } from "./database/database.ts";
 import { endOfSpace, hostOfKey, singleKey, space } from "./database/key.ts";
 import { type Position, positionKey, positionOf, startPosition } from "./database/position.ts";
 import { jsonOfPayload, unseal } from "./database/record.ts";
-import { decodeVersion, formatVersion, newVersion, type Version, versionKey } from "./database/version.ts";
+import { decodeVersion, newVersion, type Version, versionKey } from "./database/version.ts";
 import type { DeleteRecord } from "./deletes/delete-record.ts";
 import type { Generation } from "./head/generation.ts";
 import { hostIdsIn, recoverGeneration } from "./head/recovered-generation.ts";
@@ -149,8 +149,7 @@ class Recovery {
     const generations = this.#replay(journal);
     if (highWater.isDamaged) this.#noteUnreadable("HIGHWATER does not pass its checksum");
     return {
-      // The segments show the format when its record is lost.
-      version: segments.all.length > 0 ? { ...version, format: formatVersion } : version,
+      version,
       isNew,
       batches: sequences.position,
       journal: journal.position,

@@ -2,6 +2,7 @@ import { latestWithin } from "@mon/base/internal";
 import type { StoreStats } from "@mon/store";
 import { allChunks } from "./chunks/chunk-key.ts";
 import type { Contents } from "./contents.ts";
+import { formatVersion } from "./database/version.ts";
 import type { StoreDirectory } from "./store-directory.ts";
 
 /** Statistics of a level store. */
@@ -72,15 +73,15 @@ function segmentStatsOf(
   contents: Contents,
   chunkBytes: number,
 ): Pick<LevelStoreStats, "segments" | "warnings"> {
-  const { merger, segments, upgrade } = contents;
+  const { merger, segments } = contents;
   const { backlog, convertedBytes, hasChunks, pause } = merger;
   return {
     segments: {
-      directoryFormat: upgrade.format,
+      directoryFormat: formatVersion,
       count: segments.all.length,
       bytes: segments.all.reduce((sum, { info }) => sum + info.bytes, 0),
       backlog,
-      isConverting: hasChunks && upgrade.isDone,
+      isConverting: hasChunks,
       chunkBytes: hasChunks ? chunkBytes : 0,
       convertedBytes,
     },

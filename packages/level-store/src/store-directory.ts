@@ -5,7 +5,6 @@ import { Contents } from "./contents.ts";
 import { describeLoss } from "./database/damage.ts";
 import { Database, filesOf } from "./database/database.ts";
 import { DirectorySize } from "./database/directory-size.ts";
-import type { DirectoryFormat } from "./database/version.ts";
 import { DiskProgress, hungAfterMs } from "./disk-progress.ts";
 import { DiskReserve, reserveFileName } from "./disk-reserve.ts";
 import { failureOf } from "./failure.ts";
@@ -25,8 +24,6 @@ export interface StoreDirectoryDeps {
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   readonly logger: LevelStoreLogger | undefined;
   readonly maker: ChunkMaker;
-  readonly allowedFormat: () => DirectoryFormat;
-  readonly allowsColumns: () => boolean;
   readonly retentionMs: () => number;
   readonly expiry: () => Expiry | undefined;
   readonly options: Required<LevelStoreOptions>;
@@ -192,8 +189,6 @@ export class StoreDirectory {
         now,
         wait,
         maker,
-        allowedFormat: this.#deps.allowedFormat,
-        allowsColumns: this.#deps.allowsColumns,
         retentionMs: this.#deps.retentionMs,
         expiry: this.#deps.expiry,
         reserve: this.reserve,

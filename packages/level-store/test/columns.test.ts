@@ -15,22 +15,15 @@ const rows = Array.from({ length: 20 }, (_, row) =>
   ),
 );
 
-it.each([
-  { isAllowed: true, version: 5 },
-  { isAllowed: false, version: 4 },
-])(
-  "writes columns to a journal of version $version, as rows unless it has that form",
-  async ({ isAllowed, version }) => {
-    const directory = await temporaryDirectory();
-    const store = await openStore(directory, { allowsColumns: () => isAllowed });
-    const fragment = columnFragmentOf(rows);
-    await store.write([fragment]);
-    const journal = await readFile(join(directory, "journal", "0"));
-    expect(journal.readUInt32LE(8)).toBe(version);
-    expect(journal.includes(Buffer.from(fragment.columns!.values.buffer))).toBe(isAllowed);
-    expect(await collect(store.exportPartition(partition))).toEqual(rows);
-  },
-);
+it("writes columns to the journal as they are", async () => {
+  const directory = await temporaryDirectory();
+  const store = await openStore(directory);
+  const fragment = columnFragmentOf(rows);
+  await store.write([fragment]);
+  const journal = await readFile(join(directory, "journal", "0"));
+  expect(journal.includes(Buffer.from(fragment.columns!.values.buffer))).toBe(true);
+  expect(await collect(store.exportPartition(partition))).toEqual(rows);
+});
 
 it("reads the columns of a journal of version 5", async () => {
   const directory = await temporaryDirectory();

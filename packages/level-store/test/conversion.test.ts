@@ -1,6 +1,9 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ChunkMaker, type DirectoryFormat, type LevelStore } from "@mon/level-store";
-import { blockMs, blockStart, encodeChunk, selectByHost } from "@mon/store";
+import { promisify } from "node:util";
+import { ChunkMaker, type LevelStore } from "@mon/level-store";
+import { blockMs, blockStart, encodeChunk, MemoryStore, selectByHost } from "@mon/store";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { collect, contentsOf, report } from "./contents.ts";
 import { openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
@@ -26,27 +29,27 @@ async function selected(selection: ReturnType<LevelStore["select"]>): Promise<un
   );
 }
 
-it("stays in format 2 until format 3 is allowed, switches without a restart, and never goes back", async () => {
+it("converts a directory of format 2, and continues its journal of version 3 in a new file", async () => {
   const directory = await temporaryDirectory();
-  let allowed: DirectoryFormat = 2;
-  const store = await openStore(directory, { directoryFormat: () => allowed });
-  await writeHours(store, [50, 1]);
-  await store.pack(t0);
-  expect((await store.stats()).segments).toMatchObject({ directoryFormat: 2, count: 0, isConverting: false });
-  const contents = await contentsOf(store, hostIds);
+  const fixture = join(import.meta.dirname, "fixtures", "directory-2.tar.gz");
+  await promisify(execFile)("tar", ["-xzf", fixture, "-C", directory]);
+  const model = new MemoryStore();
+  await model.open();
+  for (const hours of [50, 1])
+    await model.write(hostIds.map((hostId) => report(hostId, t0 - hours * blockMs, { up: hours })));
+  const added = report("b", t0, { up: 7 });
+  await model.write([report("a", t0, { up: 0 }), added]);
+  const expected = await contentsOf(model, hostIds);
 
-  allowed = 3;
+  const logger = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const store = await openStore(directory, { logger });
+  await store.write([added]);
+  expect(await contentsOf(store, hostIds)).toEqual(expected);
   await store.pack(t0);
-  expect((await store.stats()).segments).toMatchObject({ directoryFormat: 3, count: 2, isConverting: false });
-  expect(await contentsOf(store, hostIds)).toEqual(contents);
+  expect((await store.stats()).segments).toMatchObject({ isConverting: false, chunkBytes: 0 });
   await store.close();
-
-  const again = await openChunkStore(directory);
-  await writeHours(again, [0]);
-  expect(await again.stats()).toMatchObject({
-    headBytes: 0,
-    segments: { directoryFormat: 3, isConverting: false },
-  });
+  expect(await contentsOf(await openStore(directory, { logger }), hostIds)).toEqual(expected);
+  expect(logger.info.mock.calls.filter(([, message]) => message.includes("format 3"))).toHaveLength(1);
 });
 
 it("converts recent chunks first, and reports progress and answers completely after each step", async () => {

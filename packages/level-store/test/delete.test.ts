@@ -14,8 +14,8 @@ import {
 import { expect, it, vi } from "vitest";
 import { filesOf } from "../src/database/database.ts";
 import { Reads } from "../src/reads.ts";
-import { contentsOf, readAll, report } from "./contents.ts";
-import { copyOf, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { contentsOf, report } from "./contents.ts";
+import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const hostIds = ["a", "b"];
 const mark = { clusterId: "c1", epoch: 4 };
@@ -104,13 +104,6 @@ it("deletes from segments that are being merged (P9)", async () => {
     await Promise.all([packing, store.deleteSamples(deletions.at(-1)!)]);
   }
   await expectSame(await openStore(await copyOf(directory)), reports(0, 400), ...deletions);
-});
-
-it("refuses a delete while the directory has to stay in format 2", async () => {
-  const store = await openChunkStore(await temporaryDirectory());
-  await store.write(reports(0, 2));
-  await expect(store.deleteSamples(deletionOf("noise"))).rejects.toThrow("has to stay in format 2");
-  expect((await readAll(store, "a")).points).toHaveLength(4);
 });
 
 it("reads a directory with tombstones and an unfinished delete (R6)", async () => {

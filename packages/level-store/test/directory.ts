@@ -5,6 +5,7 @@ import { basename, join } from "node:path";
 import { ChunkMaker, LevelStore, type LevelStoreDeps } from "@mon/level-store";
 import { onTestFinished } from "vitest";
 import { filesOf } from "../src/database/database.ts";
+import { keepsChunks } from "./unconverted-chunks.ts";
 
 /** A memory file system, if there is one, for tests that open many stores and do not depend on a real disk. */
 const memory = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
@@ -22,8 +23,18 @@ export const t0 = 1_767_225_600_000;
 /** All stores of a test file share the worker threads: starting them takes longer than most tests. */
 const maker = new ChunkMaker();
 
-/** Opens a store over a directory; closed with the test. */
-export async function openStore(directory: string, deps: Partial<LevelStoreDeps> = {}): Promise<LevelStore> {
+/**
+ * Opens a store over a directory; closed with the test.
+ *
+ * @param isKeepingChunks - while it returns true, flushes write chunks, which are not converted
+ */
+export async function openStore(
+  directory: string,
+  deps: Partial<LevelStoreDeps> = {},
+  isKeepingChunks?: () => boolean,
+): Promise<LevelStore> {
+  if (isKeepingChunks === undefined) keepsChunks.delete(directory);
+  else keepsChunks.set(directory, isKeepingChunks);
   const store = new LevelStore({ now: () => t0, maker, ...deps, directory });
   await store.open();
   onTestFinished(() => store.close());
@@ -41,9 +52,9 @@ export const retireAtOnce = {
   unindexedShapesMax: 0,
 } as const;
 
-/** Opens a store that may not upgrade its directory, and so writes chunks as the released versions do. */
+/** Opens a store that keeps its samples in chunks. */
 export function openChunkStore(directory: string, deps: Partial<LevelStoreDeps> = {}): Promise<LevelStore> {
-  return openStore(directory, { directoryFormat: () => 2, ...deps });
+  return openStore(directory, deps, () => true);
 }
 
 /**

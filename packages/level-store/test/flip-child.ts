@@ -4,6 +4,7 @@ import { setTimeout } from "node:timers/promises";
 import { ChunkMaker, LevelStore, type LevelStoreOptions } from "@mon/level-store";
 import { readAll } from "./contents.ts";
 import { flipPositions } from "./flip-positions.ts";
+import { keepsChunks } from "./unconverted-chunks.ts";
 
 // Flips the bytes of a store's files one at a time, and reports each outcome. It is a separate process because LevelDB may
 // abort. Its argument is a `Work` as JSON. It prints a line of JSON before each flip (`at`) and one after it.
@@ -17,7 +18,7 @@ interface Work {
   readonly pattern: string;
   /** The number of flips at the structural boundaries of each file, and of those at random positions. */
   readonly flips: number;
-  /** Whether the store keeps directory format 2, which has chunks in LevelDB instead of segments. */
+  /** Whether the store keeps chunks in LevelDB instead of segments. */
   readonly hasChunks: boolean;
   readonly seed: number;
   readonly options: LevelStoreOptions;
@@ -48,7 +49,8 @@ async function outcomeOf(
   directory: string,
   truth: Awaited<ReturnType<typeof pointsOf>> | undefined,
 ): Promise<{ outcome: Outcome; found?: Awaited<ReturnType<typeof pointsOf>>; damage?: readonly string[] }> {
-  const store = new LevelStore({ ...deps, directory, ...(work.hasChunks && { directoryFormat: () => 2 }) });
+  keepsChunks.set(directory, () => work.hasChunks);
+  const store = new LevelStore({ ...deps, directory });
   try {
     await store.open();
   } catch (error) {

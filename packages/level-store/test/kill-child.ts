@@ -4,12 +4,13 @@
  */
 import { LevelStore } from "@mon/level-store";
 import { report } from "./contents.ts";
+import { keepsChunks } from "./unconverted-chunks.ts";
 
 const [directory, first, layout] = process.argv.slice(2);
+keepsChunks.set(directory!, () => layout === "chunks");
 const store = new LevelStore({
   directory: directory!,
   now: Date.now,
-  directoryFormat: () => (layout === "segments" ? 3 : 2),
   options: {
     generationBytes: 20_000,
     writeBufferBytes: 65_536,

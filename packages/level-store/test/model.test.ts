@@ -104,13 +104,12 @@ async function compareWithModel(retiring: LevelStoreOptions | undefined, numRuns
   await fc.assert(
     fc.asyncProperty(
       fc.array(step, { minLength: 1, maxLength: 14 }),
-      // The number of steps before the directory may be upgraded.
+      // The number of steps before chunks are converted.
       fc.nat(8),
-      async (drawn, stepsInFormat2) => {
+      async (drawn, stepsWithChunks) => {
         let steps = 0;
         let trimmedMs: number | undefined;
         const deps = {
-          directoryFormat: () => (steps < stepsInFormat2 ? 2 : 3),
           ...(retiring && { now: () => t0 + 1_000 * hourMs, options: retiring }),
         };
         const model = new MemoryStore();
@@ -142,8 +141,8 @@ async function compareWithModel(retiring: LevelStoreOptions | undefined, numRuns
               break;
             }
             case "delete":
-              // A delete needs format 3, and finds the chunks that were written until now.
-              steps = Math.max(steps, stepsInFormat2);
+              // A delete finds the chunks that were written until now.
+              steps = Math.max(steps, stepsWithChunks);
               await store.deleteSamples(next.deletion);
               await model.deleteSamples(next.deletion);
               // A series may be left with an expired last value. It ends at the next trim, or earlier if it retires.
@@ -157,12 +156,12 @@ async function compareWithModel(retiring: LevelStoreOptions | undefined, numRuns
               const copy = await copyOf(directory);
               await store.close();
               directory = copy;
-              store = await openStore(directory, deps);
+              store = await openStore(directory, deps, () => steps < stepsWithChunks);
               break;
             }
             case "reopen":
               await store.close();
-              store = await openStore(directory, deps);
+              store = await openStore(directory, deps, () => steps < stepsWithChunks);
               break;
             default:
               next satisfies never;

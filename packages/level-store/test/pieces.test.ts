@@ -1,4 +1,4 @@
-import type { DirectoryFormat, LevelStore } from "@mon/level-store";
+import type { LevelStore } from "@mon/level-store";
 import { blockMs, blockStart, type Fragment, fragmentId, type Partition } from "@mon/store";
 import { isIntact, type Piece } from "@mon/store/driver";
 import { unknownChecksum } from "@mon/store/internal";
@@ -123,7 +123,7 @@ it("chunks that queries read are converted although further imports follow", asy
   await expect.poll(checksum).not.toBe(unknownChecksum);
 });
 
-it("a store in format 2 gives its chunks as they are, and marks them as not packed for earlier releases", async () => {
+it("a store gives unconverted chunks as they are, and marks them as not packed", async () => {
   const source = await openChunkStore(await temporaryDirectory());
   await source.write(three);
   await flushAll(source);
@@ -146,8 +146,8 @@ it("a chunk that comes does not take last values back", async () => {
 });
 
 it("removes a chunk that is named, and not what came since, nor what it was merged into", async () => {
-  let format: DirectoryFormat = 2;
-  const store = await openStore(await temporaryDirectory(), { directoryFormat: () => format });
+  let isKeepingChunks = true;
+  const store = await openStore(await temporaryDirectory(), {}, () => isKeepingChunks);
   const named = await piecesOf(await packedStore());
   await store.addPieces(partition, named);
   const late = report("web-1", startMs + 9_000, { up: 9 });
@@ -155,7 +155,7 @@ it("removes a chunk that is named, and not what came since, nor what it was merg
   expect(await store.removePieces(partition, named)).toEqual({ removed: 1, left: 1 });
   expect(await exported(store)).toEqual([{ ...late, layout: undefined }]);
   await store.addPieces(partition, named);
-  format = 3;
+  isKeepingChunks = false;
   await store.pack(startMs + blockMs);
   expect(await store.removePieces(partition, named)).toEqual({ removed: 0, left: 1 });
   expect(await exported(store)).toHaveLength(4);

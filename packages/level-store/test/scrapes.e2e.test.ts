@@ -1,4 +1,4 @@
-import { cp, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { cp, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
   type Fragment,
@@ -223,39 +223,16 @@ describe("series with a label instance", () => {
     }
   });
 
-  it("take less than half of their text in the journal, unless the previous release must be able to read it", async () => {
+  it("take less than half of their text in the journal", async () => {
     const labels = { instance: "a:9100", job: "node_exporter", region: "eu-west-1" };
     const fragment = fragmentFromSamples(
       "a",
       t0,
       Array.from({ length: 1_000 }, (_, i) => ({ name: `node_${i}_total`, labels, value: 1 })),
     );
-    const journalIn = async (format: 2 | 3) => {
-      const directory = await temporaryDirectory();
-      const store = await openStore(directory, { directoryFormat: () => format });
-      await store.write([fragment]);
-      const version = (await readFile(join(directory, "journal", "0"))).readUInt32LE(8);
-      return { version, isShort: (await store.stats()).headBytes < fragment.bytes.length / 2 };
-    };
-    expect(await journalIn(2)).toEqual({ version: 3, isShort: false });
-    expect(await journalIn(3)).toEqual({ version: 5, isShort: true });
-  });
-
-  it("stay in a journal that the previous release reads until the upgrade has been recorded", async () => {
-    const directory = await temporaryDirectory();
-    let format: 2 | 3 = 2;
-    const store = await openStore(directory, { directoryFormat: () => format });
-    const newestAfterFlush = async (timestampMs: number): Promise<number> => {
-      await flushAll(store);
-      await store.write([scrape("a", timestampMs, 3)]);
-      const names = await readdir(join(directory, "journal"));
-      const files = await Promise.all(names.map((name) => readFile(join(directory, "journal", name))));
-      return Math.max(...files.filter(({ length }) => length > 0).map((file) => file.readUInt32LE(8)));
-    };
-    await store.write([scrape("a", t0, 3)]);
-    format = 3;
-    // The flush records the upgrade after the second file has been started.
-    expect([await newestAfterFlush(t0 - 1), await newestAfterFlush(t0 - 2)]).toEqual([3, 5]);
+    const store = await openStore(await temporaryDirectory());
+    await store.write([fragment]);
+    expect((await store.stats()).headBytes).toBeLessThan(fragment.bytes.length / 2);
   });
 
   it.each([1, 2, 3])("keep their text, however much of it they share (seed %i)", async (seed) => {

@@ -155,7 +155,8 @@ it.each([
   ["segments", openStore, ["h1 flushed", "h2 in-memory"]],
   ["chunks", openChunkStore, undefined],
 ] as const)("names the targets of a selection from %s only if it knows all", async (_, open, expected) => {
-  const store = await open(await temporaryDirectory());
+  const directory = await temporaryDirectory();
+  let store = await open(directory);
   const write = (hostId: string, name: string, instance: string, atMs: number) =>
     store.write([
       fragmentFromSamples(hostId, atMs, [
@@ -165,6 +166,9 @@ it.each([
   await write("h1", "a", "flushed", t0 + hourMs);
   await write("h1", "b", "other-metric", t0 + hourMs);
   await store.pack(Number.POSITIVE_INFINITY);
+  // After a restart, the store does not know which hosts have chunks.
+  await store.close();
+  store = await open(directory);
   await write("h2", "a", "in-memory", t0 + 4 * hourMs);
   await write("h2", "b", "other-metric", t0 + 4 * hourMs);
   const hosts = await collect(
@@ -219,7 +223,9 @@ it("lists the targets that have series in a range, from segments and from the he
 });
 
 it("gives no targets while LevelDB has chunks, which no index covers", async () => {
-  const store = await storeOfHosts(2, openChunkStore);
+  const directory = await temporaryDirectory();
+  await (await storeOfHosts(2, () => openChunkStore(directory))).close();
+  const store = await openChunkStore(directory);
   expect(await store.targets({ range })).toBeUndefined();
 });
 

@@ -7,7 +7,7 @@ import { expect, it, vi } from "vitest";
 import { Generation, type GenerationOrigin } from "../src/head/generation.ts";
 import { Attempts } from "./attempts.ts";
 import { failSyncs, failWorkers, mendSyncs, mendWorkers } from "./builtins.ts";
-import { collect, contentsOf, readAll, report } from "./contents.ts";
+import { contentsOf, readAll, report } from "./contents.ts";
 import { copyOf, flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const hourMs = 3_600_000;
@@ -199,7 +199,7 @@ it("never writes down a last value whose report was lost (R19)", async () => {
   expect(await store.write([report("h", t0 + 100, { a: 999 })])).toMatchObject([{ status: "retry" }]);
   mendSyncs();
   // The worker handles requests in order, so the flush has ended after this one. Last values would be written next.
-  await collect(maker.recordsOf(new Generation(nothing), t0));
+  await maker.flushToSegments(new Generation(nothing), { folder: await temporaryDirectory() } as never);
   for (let turn = 0; turn < 1_000; turn++) await setImmediate();
   await attempts.next("writes are taken again");
   await store.pack(packAll);
@@ -271,10 +271,10 @@ it("makes the same chunks again when a crash came before it was noted that they 
   expect(await count(crashed, "k")).toBe(chunks);
 });
 
-it.each([2, 3] as const)(
-  "stores zeros, NaNs and changing lists of series as they came, in format %i",
-  async (format) => {
-    const store = await openStore(await temporaryDirectory(), { directoryFormat: () => format });
+it.each(["chunks", "segments"])(
+  "stores zeros, NaNs and changing lists of series as they came, in %s",
+  async (form) => {
+    const store = await openStore(await temporaryDirectory(), {}, () => form === "chunks");
     for (let i = 0; i < 50; i++) {
       const values: Record<string, number> = {
         zero: 0,

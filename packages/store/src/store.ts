@@ -389,7 +389,7 @@ export interface StoreStats {
   readonly flushFailure?: string;
   /** Absent in a store that does not keep its samples in segments. */
   readonly segments?: {
-    /** 3, or 2 while the store has to stay readable by earlier releases and writes chunks instead of segments. */
+    /** The format of the directory. */
     readonly directoryFormat: number;
     readonly count: number;
     readonly bytes: number;

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import type { BrokerConfig } from "@mon/config";
-import { formatVersion, LevelStore, type LevelStoreDeps } from "@mon/level-store";
+import { LevelStore } from "@mon/level-store";
 import { makeDataDirectory } from "@mon/runtime";
 import { type CompleteStore, MemoryStore } from "@mon/store";
 import { GracePeriod, type RecordedStore } from "./grace/grace-period.ts";
@@ -28,17 +28,14 @@ export interface CreatedStore {
   readonly storeId: () => string;
 }
 
-/** What a broker's store needs, of whichever kind it is. */
-export type StoreDeps = RedisPartDeps & Pick<LevelStoreDeps, "directoryFormat" | "allowsColumns">;
-
 /**
  * Makes the store that the configuration asks for; it is not open yet.
  *
  * @throws {ConfigError | StoreError} if the store cannot be created
  */
-export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore {
+export function createStore(config: BrokerConfig, deps: RedisPartDeps): CreatedStore {
   const limits = limitsOf(config);
-  const { now, logger, directoryFormat = () => formatVersion } = deps;
+  const { now, logger } = deps;
   switch (config.store.kind) {
     case "memory": {
       const store = new MemoryStore({ ...limits, breathe: setImmediate, now });
@@ -46,8 +43,7 @@ export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore
       return { ...kept, store, location: "memory", storeId: () => "" };
     }
     case "redis": {
-      // The same version of the cluster's commands allows segments in directories and in Redis.
-      const redis = new RedisPart(config, { allowsSegments: () => directoryFormat() >= 3, ...deps });
+      const redis = new RedisPart(config, deps);
       const { store, retention, grace, location } = redis;
       return { store, redis, retention, grace, location, storeId: () => redis.storeId };
     }
@@ -59,8 +55,6 @@ export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore
         directory,
         now,
         logger,
-        directoryFormat,
-        allowsColumns: deps.allowsColumns ?? (() => true),
         // Short windows would leave the series that are kept longest in thousands of small segments.
         retentionMs: () => kept.retention.longestMs,
         expiry: () => kept.retention.expiry,

@@ -28,7 +28,7 @@ function migrationsOf(
     warn() {},
     error: (_: object, text: string) => errors.push(text),
   } as unknown as Logger;
-  const redis = { url };
+  const redis = { url, layout: "packed", hashTags: true };
   const store = { kind: url === undefined ? "memory" : "redis", retentionMs: 1e9, retentionRules: [], redis };
   const create = (other: BrokerConfig): CreatedStore => {
     const location = other.store.redis.url ?? "memory";

@@ -48,11 +48,6 @@ export class ChunkFilter {
     });
   }
 
-  /** Call this before chunks of unknown partitions are written. */
-  addAll(): void {
-    this.#hasAll = true;
-  }
-
   /** Call this when LevelDB has no chunks, and none is being written. */
   clear(): void {
     this.#hasAll = false;

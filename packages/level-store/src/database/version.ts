@@ -3,10 +3,7 @@ import { StoreError } from "@mon/store";
 import { singleKey, space } from "./key.ts";
 import { jsonOfPayload, jsonPayload, unseal } from "./record.ts";
 
-/** A directory of format 2 keeps its samples in chunks in LevelDB, and one of format 3 in segments. */
-export type DirectoryFormat = 2 | 3;
-
-/** The newest format of a directory. */
+/** The format that is written. It keeps samples in segments. Format 2 kept them in chunks in LevelDB, and is converted when it is opened. */
 export const formatVersion = 3;
 const oldestFormatVersion = 2;
 
@@ -20,9 +17,9 @@ export interface Version {
 /** The key of the {@link Version} record, the same in every format. */
 export const versionKey: Uint8Array = singleKey(space.version);
 
-/** The version of a new directory, until it is upgraded. */
+/** The version of a new directory. */
 export function newVersion(): Version {
-  return { format: oldestFormatVersion, storeId: randomUUID() };
+  return { format: formatVersion, storeId: randomUUID() };
 }
 
 /** The record of a directory's version. */

@@ -1,7 +1,6 @@
 import { allTime, type Deletion, StoreError } from "@mon/store";
 import { type DeleteMark, DeletionFilter } from "@mon/store/driver";
 import type { Batch } from "../database/batch.ts";
-import type { FormatUpgrade } from "../database/format-upgrade.ts";
 import type { Merger } from "../merge/merger.ts";
 import { Search } from "../query/search.ts";
 import { type RecountDeps, recount } from "../retirement/recount.ts";
@@ -12,7 +11,6 @@ import { type CatalogueUpdateDeps, updateCatalogue } from "./catalogue-update.ts
 import { type DeleteRecord, putDeleteRecord } from "./delete-record.ts";
 
 export interface DeleterDeps extends CatalogueUpdateDeps, RecountDeps {
-  readonly upgrade: FormatUpgrade;
   readonly merger: Merger;
   readonly segments: SegmentList;
   /** Flushes the whole journal. */
@@ -79,13 +77,7 @@ export class Deleter {
   }
 
   async #hide(tombstone: Tombstone, deletion: Deletion, mark: DeleteMark | undefined): Promise<void> {
-    const { upgrade, merger, segments, flush, exclusively } = this.#deps;
-    // A flush that is under way may still write chunks, so the upgrade comes first.
-    if (!(await upgrade.attempt()))
-      throw new StoreError(
-        "STORE_UNAVAILABLE",
-        "samples cannot be deleted while the directory has to stay in format 2",
-      );
+    const { merger, segments, flush, exclusively } = this.#deps;
     await flush();
     const withRetired = await this.#hostsWithRetired(deletion);
     const unfinished = { deletion, mark, ...(withRetired.length > 0 && { withRetired }) };

@@ -11,10 +11,6 @@ import { viewOf } from "../database/key.ts";
  * series definitions, version 4 short definitions, and version 5 columns.
  */
 export const journalVersion = 5;
-/** The format that is written while the first build of mon 0.2.0 must still be able to open the directory. */
-export const compatibleJournalVersion = 3;
-/** The format that is written while its second build must still be able to open the directory. */
-export const journalVersionWithoutColumns = 4;
 
 /** The size of the file header. It has two copies, so that one flipped byte does not lose the whole file. */
 export const fileHeadBytes = 1024;

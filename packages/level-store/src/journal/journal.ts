@@ -8,7 +8,7 @@ import type { Head } from "../head/head.ts";
 import type { WriterHost } from "../write/writer-host.ts";
 import type { BufferPool, RecordBuffer } from "./buffer-pool.ts";
 import type { HighWaterFile } from "./high-water.ts";
-import { compatibleJournalVersion, fileHeadBytes, newFileHead, putFileHead, seedOf } from "./journal-file.ts";
+import { fileHeadBytes, newFileHead, putFileHead, seedOf } from "./journal-file.ts";
 import {
   aligned,
   alignment,
@@ -164,8 +164,7 @@ export class Journal {
     const whole = columns === undefined ? byReference : withColumns;
     host.push(generation, timestampMs, { offset, length, whole }, undefined);
     const positions = host.definitionsOf(found.dictionary);
-    const mayShorten = generation.version > compatibleJournalVersion;
-    const end = putReferences(buffer, offset, generation.starts.at(-1)!, found, positions, mayShorten);
+    const end = putReferences(buffer, offset, generation.starts.at(-1)!, found, positions);
     generation.countDefinitions(offset);
     host.noteRuns(found, runCountAt(buffer.view, offset), length);
     this.#extend(commit, end, timestampMs);

@@ -47,7 +47,6 @@ export function referencesSizeMax(length: number, { count }: SampleSlots): numbe
  *
  * @param bufferStart - the position of the buffer's first byte in the file
  * @param positions - the start and the end of each slot's definition in the file, or zeros; new definitions are added to it
- * @param mayShorten - whether the file's version has short definitions
  * @returns where it ends
  */
 export function putReferences(
@@ -56,7 +55,6 @@ export function putReferences(
   bufferStart: number,
   { dictionary, count, slots, words }: SampleSlots,
   positions: Uint32Array,
-  mayShorten: boolean,
 ): number {
   let at = start + headBytes;
   let memory: Memory | undefined;
@@ -66,7 +64,7 @@ export function putReferences(
     if (positions[2 * slot] !== 0) continue;
     memory ??= new Memory(bytes);
     const wholeEnd = dictionary.write(slot, view, at);
-    const end = mayShorten && lastWhole >= 0 ? shortenDefinition(memory, lastWhole, at, wholeEnd) : wholeEnd;
+    const end = lastWhole >= 0 ? shortenDefinition(memory, lastWhole, at, wholeEnd) : wholeEnd;
     if (end === wholeEnd) lastWhole = at;
     positions[2 * slot] = bufferStart + at;
     positions[2 * slot + 1] = bufferStart + end;

@@ -4,12 +4,12 @@ import { syncDirectory } from "@mon/base/node";
 import { mergeColumns, type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
 import { type JoinedRecords, recordsOf } from "../chunks/joined-records.ts";
 import { storedChunk } from "../chunks/stored-chunk.ts";
+import { type ClosedGeneration, hostsOfGeneration } from "../head/closed-generation.ts";
 import { samplesAt } from "../head/gathered-samples.ts";
 import { free } from "../memory.ts";
 import type { SegmentInfo } from "../segments/format.ts";
 import { SegmentBuilder, type SegmentOutput } from "../segments/segment-builder.ts";
 import { targetOf } from "../segments/series-parts.ts";
-import { type ClosedGeneration, hostsOfGeneration } from "../write/generation-records.ts";
 import { type MergeJob, mergeSegments } from "./merge-segments.ts";
 
 /** Writes the chunks of LevelDB to segments. The records are in the order of their keys. */

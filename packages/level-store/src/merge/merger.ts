@@ -13,7 +13,6 @@ import { allChunks, firstKeyOfBlock, isSamePartition, noteKeyOf, rangeOfEnded } 
 import { joinOwn } from "../chunks/stored-block.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Database, Entry, KeyRange } from "../database/database.ts";
-import type { FormatUpgrade } from "../database/format-upgrade.ts";
 import { space } from "../database/key.ts";
 import { hasExpiredSeries, isRewriteDue, markOf, mayHaveExpired } from "../expiry/segment-expiry.ts";
 import type { Generation } from "../head/generation.ts";
@@ -39,7 +38,6 @@ export interface MergerDeps {
   readonly database: Database;
   readonly batches: BatchLog;
   readonly segments: SegmentList;
-  readonly upgrade: FormatUpgrade;
   readonly maker: ChunkMaker;
   readonly writeTimes: WriteTimes;
   readonly now: () => number;
@@ -138,8 +136,8 @@ export class Merger {
 
   /** Writes a generation to segments. Until the generation leaves the head, reads fold its samples with their copies. */
   async flush(generation: Generation): Promise<void> {
-    const { maker, now, writeTimes } = this.#deps;
-    const { segments } = await maker.flushToSegments(generation, now(), this.#output());
+    const { maker, writeTimes } = this.#deps;
+    const { segments } = await maker.flushToSegments(generation, this.#output());
     await this.#add(segments, (info) => writeTimes.lastIn(rangeOfSegment(info)));
     this.#count(resultOf(generation.bytes, segments));
     this.wake();
@@ -155,7 +153,7 @@ export class Merger {
     } finally {
       this.#imports++;
       this.#importsUnderWay--;
-      if (this.#deps.upgrade.isDone) this.#quiet ??= this.#wakeWhenQuiet();
+      this.#quiet ??= this.#wakeWhenQuiet();
     }
   }
 
@@ -365,7 +363,6 @@ export class Merger {
   async #step(closedBeforeMs: number, cursor: ChunkCursor): Promise<PackResult | undefined> {
     this.#deps.signal.throwIfAborted();
     this.pause = undefined;
-    if (!this.#deps.upgrade.isDone) return undefined;
     // Chunks that are left may belong to a window that has ended, so its final merge waits for them.
     const isConverting = this.hasChunks && cursor.ranges.length > 0;
     const plan = nextMerge(

@@ -2,6 +2,7 @@ import { Chunk, type Partition, StoreError } from "@mon/store";
 import type { Catalogue, HostRecords, Piece } from "@mon/store/driver";
 import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { chunkKey, noteKeyOf } from "../chunks/chunk-key.ts";
+import { encodeUnpacked } from "../chunks/chunk-records.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Database } from "../database/database.ts";
 import { space } from "../database/key.ts";
@@ -11,7 +12,6 @@ import { assertHostId, blockEnd } from "../host-blocks.ts";
 import type { HostCache } from "../hosts/host-cache.ts";
 import { noteLastValues } from "../hosts/host-record.ts";
 import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";
-import { encodeUnpacked } from "../write/generation-records.ts";
 import { hostOf, type WriterHost } from "../write/writer-host.ts";
 import { isOnlyInSegments } from "./partition-chunks.ts";
 
@@ -27,7 +27,7 @@ export interface ChunkImportDeps extends HostWriterDeps {
 
 /**
  * Stores the chunks of another store unchanged, and resolves when they are durable. It decodes only the series whose last value
- * may be in them. Each chunk gets a note that earlier releases pack it by, unless it is already packed and is alone in its
+ * may be in them. Each chunk gets a note that it is not packed, unless it is already packed and is alone in its
  * block.
  *
  * @returns when they are durable

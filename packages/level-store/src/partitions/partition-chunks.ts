@@ -2,6 +2,7 @@ import type { Partition } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { noteKeyOf, parseChunkKey, partitionRange } from "../chunks/chunk-key.ts";
+import { decodeUnpacked } from "../chunks/chunk-records.ts";
 import { entriesOfPartition } from "../chunks/stored-block.ts";
 import { describeChunk } from "../chunks/stored-chunk.ts";
 import type { Database, Entry, Snapshot } from "../database/database.ts";
@@ -9,7 +10,6 @@ import { space } from "../database/key.ts";
 import { unseal } from "../database/record.ts";
 import type { Head } from "../head/head.ts";
 import { blockEnd } from "../host-blocks.ts";
-import { decodeUnpacked } from "../write/generation-records.ts";
 
 /** A chunk of a partition. */
 export interface PartitionChunk {

@@ -1,12 +1,12 @@
 import { fragmentId, type Partition, StoreError } from "@mon/store";
 import { ColumnBuilder, type PieceName } from "@mon/store/driver";
 import { noteKeyOf } from "../chunks/chunk-key.ts";
+import { chunkRecords } from "../chunks/chunk-records.ts";
 import { joinOwn } from "../chunks/stored-block.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Database } from "../database/database.ts";
 import { blockEnd } from "../host-blocks.ts";
 import type { Segment } from "../segments/segment-list.ts";
-import { chunkRecords } from "../write/generation-records.ts";
 import type { PartitionCache } from "./partition-cache.ts";
 import { chunksOfPartition } from "./partition-chunks.ts";
 import { type ExportDeps, exportRecords, piecesInSegments } from "./partition-export.ts";

@@ -1,25 +1,19 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Backoff } from "@mon/base";
 import { StoreError } from "@mon/store";
-import { memoryOf, recordsOf } from "../chunks/joined-records.ts";
-import type { FormatUpgrade } from "../database/format-upgrade.ts";
 import type { Generation } from "../head/generation.ts";
 import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";
 import type { BufferPool } from "../journal/buffer-pool.ts";
 import type { HighWaterFile } from "../journal/high-water.ts";
 import type { JournalFiles } from "../journal/journal-files.ts";
-import { free } from "../memory.ts";
 import type { Merger } from "../merge/merger.ts";
 import type { Resumption } from "../retirement/resumption.ts";
 import type { Retirer } from "../retirement/retirer.ts";
-import type { ChunkMaker } from "../threads/chunk-maker.ts";
 
 export interface FlusherDeps extends HostWriterDeps {
   readonly files: JournalFiles;
   readonly highWater: HighWaterFile;
-  readonly maker: ChunkMaker;
   readonly merger: Merger;
-  readonly upgrade: FormatUpgrade;
   readonly resumption: Pick<Resumption, "check">;
   readonly retirer: Pick<Retirer, "retire">;
   readonly buffers: BufferPool;
@@ -39,7 +33,7 @@ export interface FlusherDeps extends HostWriterDeps {
 const hostsPerTurn = 1_000;
 
 /**
- * Flushes closed generations from the journal to segments, or in format 2 to chunks, one at a time, oldest first. A generation stays
+ * Flushes closed generations from the journal to segments, one at a time, oldest first. A generation stays
  * in the head until its samples and the new position are durable; then its file is reused. After a crash before that, the journal is
  * still there and is flushed again. Reads fold the repeated samples (R4).
  */
@@ -129,11 +123,7 @@ export class Flusher {
     this.#stop.signal.throwIfAborted();
     await journal.sync();
     await this.#deps.resumption.check(generation.hosts.keys());
-    if (await this.#deps.upgrade.attempt()) await merger.flush(generation);
-    else {
-      merger.chunkFilter.addAll();
-      await merger.import(() => this.#writeChunks(generation));
-    }
+    await merger.flush(generation);
     await this.#deps.retirer.retire(generation.hosts.keys(), generation);
     await writeHosts(this.#deps, generation.hosts.keys());
     await batches.retire(generation.lastSequence);
@@ -145,18 +135,6 @@ export class Flusher {
     // Earlier readers may still have views of the buffers. Returning them to the pool matters, because garbage collectors free
     // shared memory late: they do not count it, and every thread that has seen it must collect it first.
     generation.whenUnread(() => buffers.give(generation.buffers));
-  }
-
-  async #writeChunks(generation: Generation): Promise<void> {
-    const { batches, maker, now } = this.#deps;
-    for await (const records of maker.recordsOf(generation, now())) {
-      this.#stop.signal.throwIfAborted();
-      await batches.append((batch) => {
-        for (const [key, value] of recordsOf(records)) batch.putSealed(key, value);
-        batch.touch(records.instants);
-      });
-      for (const memory of memoryOf(records)) free(memory);
-    }
   }
 
   /** Copies the values that the catalogue refers to in the generation, whose memory is reused. */

@@ -14,7 +14,6 @@ import type { Generation } from "../head/generation.ts";
 import { assertInstant } from "../host-blocks.ts";
 import type { HostCache } from "../hosts/host-cache.ts";
 import type { Journal } from "../journal/journal.ts";
-import { journalVersion } from "../journal/journal-file.ts";
 import type { Resumption } from "../retirement/resumption.ts";
 import type { Retirer } from "../retirement/retirer.ts";
 import type { Burst } from "./burst.ts";
@@ -125,11 +124,6 @@ export class Writer {
       return fates.map((fate) => (fate.status === "stored" ? retry(reason) : fate));
     }
     return fates;
-  }
-
-  /** Whether the format of the current journal file has columns. Later files never have an older format. */
-  get writesColumns(): boolean {
-    return this.#deps.journal.head.active.version === journalVersion;
   }
 
   /** The reason why writes are currently refused, if they are. */

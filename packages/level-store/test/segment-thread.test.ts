@@ -1,7 +1,8 @@
 import { once } from "node:events";
+import { tmpdir } from "node:os";
 import type { Worker } from "node:worker_threads";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { ChunkThread, idleMsMax } from "../src/threads/chunk-thread.ts";
+import { idleMsMax, SegmentThread } from "../src/threads/segment-thread.ts";
 
 const generation = {
   buffers: [],
@@ -12,19 +13,18 @@ const generation = {
   layouts: new Uint16Array(),
   hostIds: "",
   lasts: new Int32Array(),
-  wallMs: 0,
 };
-const request = { kind: "chunks", generation } as const;
+const request = { kind: "flush", generation, output: { folder: tmpdir() } as never } as const;
 
 let workers: Worker[];
-let thread: ChunkThread;
+let thread: SegmentThread;
 const note = (worker: Worker) => workers.push(worker);
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   workers = [];
   process.on("worker", note);
-  thread = new ChunkThread({ isBackground: false });
+  thread = new SegmentThread({ isBackground: false });
 });
 
 afterEach(async () => {
@@ -34,17 +34,17 @@ afterEach(async () => {
 });
 
 it("ends the thread soon after a rare request, and starts another for the next", async () => {
-  await thread.ask(request);
+  await thread.run(request);
   vi.advanceTimersByTime(idleMsMax.afterRare);
   await once(workers[0]!, "exit");
-  expect(await thread.ask(request)).toEqual({ kind: "chunks", batches: [] });
+  expect(await thread.run(request)).toMatchObject({ segments: [] });
   expect(workers).toHaveLength(2);
 });
 
 it("keeps the thread while requests are frequent", async () => {
-  await thread.ask(request);
+  await thread.run(request);
   for (let i = 0; i < 3; i++) {
-    await thread.ask(request);
+    await thread.run(request);
     vi.advanceTimersByTime(idleMsMax.afterFrequent - 1);
   }
   expect(workers).toHaveLength(1);
@@ -53,9 +53,9 @@ it("keeps the thread while requests are frequent", async () => {
 });
 
 it("answers a request that comes while the thread before is ending, and waits for both when it closes", async () => {
-  await thread.ask(request);
+  await thread.run(request);
   vi.advanceTimersByTime(idleMsMax.afterRare);
-  expect(await thread.ask(request)).toMatchObject({ kind: "chunks" });
+  expect(await thread.run(request)).toMatchObject({ segments: [] });
   await thread.close();
   expect(workers.map(({ threadId }) => threadId)).toEqual([-1, -1]);
 });

@@ -1,7 +1,12 @@
 import type { Worker } from "node:worker_threads";
 import { StoreError } from "@mon/store";
+import type { JobResult, SegmentJob } from "../merge/jobs.ts";
 import { startWorker, type WorkerStart } from "../worker-thread.ts";
-import type { WorkerAnswer, WorkerRequest } from "./worker-messages.ts";
+
+/** The worker's response to a job. A message without a job ends the worker. */
+export type WorkerAnswer =
+  | { readonly kind: "done"; readonly result: JobResult }
+  | { readonly kind: "failed"; readonly reason: string };
 
 /**
  * How long an idle thread is kept, in milliseconds. A thread takes 30 to 50 MiB, but a new one has to compile its code again. The long
@@ -13,10 +18,10 @@ export const idleMsMax = { afterFrequent: 10_000, afterRare: 500 } as const;
  * A worker thread that handles one request at a time. A request starts the thread, and it ends when it is idle. When it dies the
  * request fails, and the next one starts another.
  */
-export class ChunkThread {
+export class SegmentThread {
   readonly #start: WorkerStart;
   #worker: Worker | undefined;
-  #pending: PromiseWithResolvers<WorkerAnswer> | undefined;
+  #pending: PromiseWithResolvers<JobResult> | undefined;
   #turn: Promise<unknown> = Promise.resolve();
   #isClosed = false;
   #answeredMs = Number.NEGATIVE_INFINITY;
@@ -35,7 +40,7 @@ export class ChunkThread {
    * @param transferred - buffers of the request that are transferred instead of copied
    * @throws {StoreError} STORE_UNAVAILABLE when the thread cannot start, or dies
    */
-  ask(request: WorkerRequest, transferred: ArrayBuffer[] = []): Promise<WorkerAnswer> {
+  run(request: SegmentJob, transferred: ArrayBuffer[] = []): Promise<JobResult> {
     const answer = this.#turn.then(() => this.#send(request, transferred));
     this.#turn = answer.then(
       () => {},
@@ -44,12 +49,12 @@ export class ChunkThread {
     return answer;
   }
 
-  #send(request: WorkerRequest, transferred: ArrayBuffer[]): Promise<WorkerAnswer> {
+  #send(request: SegmentJob, transferred: ArrayBuffer[]): Promise<JobResult> {
     if (this.#isClosed) return Promise.reject(makerFailure("it is closed"));
     clearTimeout(this.#idleTimer);
     this.#isFrequent = performance.now() - this.#answeredMs < idleMsMax.afterFrequent;
     this.#worker ??= this.#begin();
-    const pending = Promise.withResolvers<WorkerAnswer>();
+    const pending = Promise.withResolvers<JobResult>();
     this.#pending = pending;
     // The worker keeps the process alive only while a request is pending.
     this.#worker.ref();
@@ -65,7 +70,7 @@ export class ChunkThread {
       const idleMs = this.#isFrequent ? idleMsMax.afterFrequent : idleMsMax.afterRare;
       this.#idleTimer = setTimeout(() => this.#end(), idleMs).unref();
       if (answer.kind === "failed") this.#answer(makerFailure(answer.reason));
-      else this.#answer(answer);
+      else this.#answer(answer.result);
     });
     const fail = (reason: string): void => {
       if (worker !== this.#worker) return;
@@ -80,7 +85,7 @@ export class ChunkThread {
     return worker;
   }
 
-  #answer(answer: WorkerAnswer | StoreError): void {
+  #answer(answer: JobResult | StoreError): void {
     const pending = this.#pending;
     this.#pending = undefined;
     if (answer instanceof StoreError) pending?.reject(answer);
@@ -102,11 +107,11 @@ export class ChunkThread {
     if (worker === undefined) return;
     this.#ending.add(worker);
     worker.ref();
-    worker.postMessage({ kind: "end" } satisfies WorkerRequest);
+    worker.postMessage(undefined);
   }
 }
 
 /** Creates the error for a failed request to the thread. */
-export function makerFailure(reason: string): StoreError {
+function makerFailure(reason: string): StoreError {
   return new StoreError("STORE_UNAVAILABLE", `the store's worker thread failed: ${reason}`);
 }
