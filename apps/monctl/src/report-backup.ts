@@ -1,12 +1,10 @@
 import { dirname } from "node:path";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Code, ConnectError } from "@connectrpc/connect";
 import type { BackupProgress, RestoreRequestSchema, RestoreResponse } from "@mon/proto";
 import {
   type BackupCounts,
   type BackupHeader,
   type BackupSummary,
-  type BackupVersion,
   type ReadBackupOptions,
   verifyBackup,
 } from "@mon/store/backup";
@@ -58,8 +56,10 @@ export async function restoreReports(
 ): Promise<RestoreResponse> {
   const open = () => openBackup(context, "sent", file, bytes);
   // A broker cannot read the parts of an incremental backup, so they are joined here.
-  return await sendInKnownVersion(context, options, (version) =>
-    version === 2 && parts === undefined ? open()[0] : encodeRecords(readRecords(...open()), { version }),
+  return await send(
+    context,
+    parts === undefined ? open()[0] : encodeRecords(readRecords(...open()), {}),
+    options,
   );
 }
 
@@ -72,10 +72,11 @@ export async function restoreExcerpt(
   options: RestoreOptions,
 ): Promise<{ response: RestoreResponse; sent: BackupCounts }> {
   let sent: BackupCounts;
-  const response = await sendInKnownVersion(context, options, async function* (version) {
+  const pieces = async function* (): AsyncGenerator<Uint8Array> {
     const records = excerptRecords(readRecords(...openBackup(context, "read", file, bytes)), excerpt);
-    sent = yield* encodeRecords(records, { version });
-  });
+    sent = yield* encodeRecords(records, {});
+  };
+  const response = await send(context, pieces(), options);
   return { response, sent: sent! };
 }
 
@@ -88,24 +89,7 @@ export function restoreNothing(
     yield { kind: "header", header } as const;
     yield { kind: "end", losses: undefined } as const;
   };
-  return send(context, encodeRecords(records(), { version: 1 }), { dryRun: true, samplesOnly: true });
-}
-
-/** Sends a backup, and again in version 1 if the broker reads only that. */
-async function sendInKnownVersion(
-  context: Context,
-  options: RestoreOptions,
-  piecesOf: (version: BackupVersion) => AsyncIterable<Uint8Array>,
-): Promise<RestoreResponse> {
-  try {
-    return await send(context, piecesOf(2), options);
-  } catch (error) {
-    const { code, rawMessage } = ConnectError.from(error);
-    const isOlderBroker =
-      code === Code.InvalidArgument && rawMessage.startsWith("expected a backup of version 1,");
-    if (!isOlderBroker) throw error;
-    return await send(context, piecesOf(1), options);
-  }
+  return send(context, encodeRecords(records(), {}), { dryRun: true, samplesOnly: true });
 }
 
 async function send(

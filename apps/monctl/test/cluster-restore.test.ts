@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { openBackupStorage, scheduledName } from "@mon/backup-storage";
 import type { BackupRemovals } from "@mon/backup-storage/internal";
 import { allTime, fragmentFromSamples, MemoryStore } from "@mon/store";
-import { type BackupVersion, createBackup } from "@mon/store/backup";
+import { createBackup } from "@mon/store/backup";
 import { beforeEach, describe, expect, it } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { backupService, storeWithHours } from "./support/backup.ts";
@@ -45,7 +45,7 @@ async function restore(args: readonly string[] = [], keepFromMs = 0, from = dire
   return { code, errors, samples: samples.sort() };
 }
 
-describe.each([1, 2] as const)("with backups of version %i", (version: BackupVersion) => {
+describe("with the backups of a cluster", () => {
   /** Writes the backup of a day, in which the metrics `a` and `b` have samples on some days. */
   async function backUp(createdDay: number, days: readonly number[], removals?: Partial<BackupRemovals>) {
     await using store = new MemoryStore();
@@ -64,7 +64,6 @@ describe.each([1, 2] as const)("with backups of version %i", (version: BackupVer
       monVersion: "0.5.0",
       brokerId: "b1",
       storeId: "s",
-      version,
       documents: removals && { removals: JSON.stringify(record) },
     });
     await openBackupStorage(directory).write(`reports-${createdDay}.backup`, pieces);

@@ -10,7 +10,6 @@ export { BackupError } from "./backup/backup-error.ts";
 export type { Pieces } from "./backup/byte-source.ts";
 export { type BackupSource, type CreateBackupOptions, createBackup } from "./backup/create-backup.ts";
 export type { HostDocument } from "./backup/document.ts";
-export type { BackupVersion } from "./backup/frame.ts";
 export { type BackupPart, readBackup, verifyBackup } from "./backup/read-backup.ts";
 export type { ReadBackupOptions } from "./backup/read-records.ts";
 export {

@@ -48,7 +48,6 @@ async function setUp(
     brokerId: "b1",
     monVersion: "0.1.0",
     storeId: () => "s",
-    version: () => 2,
     ...deps,
   });
   const registry = new Registry();

@@ -2,7 +2,7 @@ import type { Fragment } from "../fragment/fragment.ts";
 import { payloadBytesOf } from "../fragment/fragment-columns.ts";
 
 /** Fragments of this size take a few milliseconds to process. A larger fragment is processed alone. */
-export const batchBytes = 262_144;
+const batchBytes = 262_144;
 
 /** Groups fragments as they are made. Those of one chunk can take a hundred times its memory. */
 export function* batchesOf(fragments: Iterable<Fragment>): Generator<Fragment[]> {

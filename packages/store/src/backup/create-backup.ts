@@ -1,6 +1,5 @@
 import { Chunk } from "../chunk/chunk.ts";
 import { chunksOfPartitions } from "../chunk/export-chunks.ts";
-import { StoreError } from "../errors.ts";
 import type { Loss } from "../loss/loss.ts";
 import type { MetricStore, Partition } from "../store.ts";
 import { lossMarker } from "./backup-losses.ts";
@@ -32,7 +31,7 @@ const hostsPerFrame = 500;
 
 /**
  * Yields a backup of a store frame by frame. A frame has at most about 1 MiB before compression, and only one is held in
- * memory. With version 2, some pieces are empty.
+ * memory. Some pieces are empty.
  *
  * The store stays in use. The backup contains every fragment whose write had resolved before the first piece was requested,
  * unless it is trimmed meanwhile. A fragment that is written during the backup is included completely or not at all. An
@@ -47,8 +46,7 @@ export function createBackup(
   store: BackupSource,
   options: CreateBackupOptions,
 ): AsyncGenerator<Uint8Array, BackupCounts, void> {
-  const samples = options.version === 2 ? allChunks(store) : allFragments(store);
-  return encodeRecords(recordsAround(store, options, samples), options);
+  return encodeRecords(recordsAround(store, options, allChunks(store)), options);
 }
 
 export function headerOf({ kind }: BackupSource, options: CreateBackupOptions): BackupHeader {
@@ -71,18 +69,6 @@ export async function* recordsAround(
   for (const { reason } of losses) yield { kind: "damage", partition: lossMarker, reason };
   for await (const hosts of metadataOf(store)) yield { kind: "hosts", hosts };
   yield { kind: "end", losses: lostBefore && losses };
-}
-
-async function* allFragments(store: BackupSource): AsyncGenerator<PartitionRecord> {
-  for await (const partition of store.partitions()) {
-    try {
-      for await (const fragment of store.exportPartition(partition))
-        yield { kind: "fragments", partition, fragments: [fragment] };
-    } catch (error) {
-      if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
-      yield { kind: "damage", partition, reason: error.message };
-    }
-  }
 }
 
 async function* allChunks(store: BackupSource): AsyncGenerator<PartitionRecord | undefined> {

@@ -1,10 +1,10 @@
 import { blockMs, blockStart } from "../fragment/block.ts";
 import type { Partition } from "../store.ts";
+import { decodeFragmentBlock, type FragmentBlock } from "./backup-1.ts";
 import { invalidAt } from "./backup-error.ts";
 import type { Pieces } from "./byte-source.ts";
 import { decodeChunkBlock } from "./chunk-block.ts";
 import { decodeHeader, decodeHosts, decodeTrailer } from "./document.ts";
-import { decodeFragmentBlock, type FragmentBlock } from "./fragment-block.ts";
 import { type BackupVersion, frameType } from "./frame.ts";
 import { type Frame, FrameReader } from "./frame-reader.ts";
 import { IdSum } from "./id-sum.ts";

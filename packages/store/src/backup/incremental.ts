@@ -42,7 +42,7 @@ export function createIncrementalBackup(
   store: BackupSource & PartitionExporter,
   options: IncrementalOptions,
 ): AsyncIterable<Uint8Array> {
-  return encodeRecords(recordsAround(store, options, partLists(store, options)), { ...options, version: 2 });
+  return encodeRecords(recordsAround(store, options, partLists(store, options)), options);
 }
 
 /** Verifies one file, and returns the parts that it lists. Of a whole backup it reads only the start. @throws {BackupError} */
@@ -121,7 +121,7 @@ async function writePart(
     yield { kind: "end", losses: undefined };
   };
   const pieces = async function* (): AsyncGenerator<Uint8Array> {
-    for await (const piece of encodeRecords(records(), { ...options, version: 2 })) {
+    for await (const piece of encodeRecords(records(), options)) {
       written += piece.length;
       yield piece;
     }

@@ -220,7 +220,7 @@ class History {
   async #compareRestored(): Promise<void> {
     if (this.#store.exportChunks === undefined) return;
     this.#note("back up as chunks, restore into a new store");
-    const backup = await collect(createBackup(this.#store, { createdAtMs: t0, monVersion: "", version: 2 }));
+    const backup = await collect(createBackup(this.#store, { createdAtMs: t0, monVersion: "" }));
     const store = await this.#subject.open();
     await restoreBackup(store, backup, { keepFromMs: 0 });
     for (const hostId of hostIds) {

@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { ringIdOf } from "@mon/backup-storage/internal";
 import { monotonicNow } from "@mon/base";
-import { agreedCommandVersion, type ClusterState, columnBackupsSince } from "@mon/cluster";
+import type { ClusterState } from "@mon/cluster";
 import {
   BackupPeerService,
   type BackupStatusSchema,
@@ -34,7 +34,7 @@ export interface BackupCluster extends PeerCluster<typeof BackupPeerService> {
   isHeard(nodeId: string): boolean;
 }
 
-interface BackupNodeDeps extends Omit<ScheduledBackupsDeps, "version"> {
+interface BackupNodeDeps extends ScheduledBackupsDeps {
   readonly cluster: BackupCluster | undefined;
   /** The setting `store.backup.directory`. */
   readonly directory: string | undefined;
@@ -67,15 +67,11 @@ export class BackupNode {
   #responsiblePeriods = 0;
 
   constructor(deps: BackupNodeDeps) {
-    const { cluster } = deps;
     this.#deps = deps;
     this.#schedule = deps.schedule;
     this.scheduled = new ScheduledBackups({
       ...deps,
       schedule: this.#ownSchedule,
-      // Until all members are upgraded, they may go back to a release that reads only version 1.
-      version: () =>
-        cluster === undefined || agreedCommandVersion(cluster.state) >= columnBackupsSince ? 2 : 1,
     });
   }
 

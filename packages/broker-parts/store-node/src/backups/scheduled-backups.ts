@@ -2,7 +2,7 @@ import { type BackupStorage, membershipOf } from "@mon/backup-storage";
 import { backoffMs, type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import type { PartitionExporter } from "@mon/store";
-import { type BackupSource, type BackupVersion, createBackup } from "@mon/store/backup";
+import { type BackupSource, createBackup } from "@mon/store/backup";
 import { Counter, Gauge, type Registry } from "prom-client";
 import { type AddedBackup, BackupDirectory, type BackupFacts } from "./backup-directory.ts";
 import type { SavedState } from "./backup-documents.ts";
@@ -28,8 +28,6 @@ export interface ScheduledBackupsDeps {
   readonly retentionMs: () => number;
   /** The initial schedule, which {@link ScheduledBackups.configure} changes. */
   readonly schedule: BackupSchedule;
-  /** Returns the version of the format to write. With version 1, backups are never incremental. */
-  readonly version: () => BackupVersion;
   readonly brokerId: string;
   readonly monVersion: string;
   /** Returns the id of the store's content, or "" if it has none. */
@@ -238,14 +236,13 @@ export class ScheduledBackups {
     const { signal } = this.#stopped;
     const { documents, omissions } = await saveState(signal);
     this.#triedRingId = membershipOf({ documents })?.ringId;
-    const version = this.#deps.version();
-    const options = { createdAtMs, monVersion, storeId: storeId(), brokerId, documents, version, signal };
+    const options = { createdAtMs, monVersion, storeId: storeId(), brokerId, documents, signal };
     const onDamagedPart = (part: string): void => {
       logger.warn({ part }, "a part of earlier backups is missing or damaged, and is written again");
       if (this.#last?.partNames.has(part)) this.#last = undefined;
     };
     const { incremental, keep } = this.#schedule;
-    return incremental && version > 1
+    return incremental
       ? await this.#directory.addIncremental(store, { ...options, keep, onDamagedPart }, omissions)
       : await this.#directory.add(createdAtMs, createBackup(store, options), omissions);
   }

@@ -15,7 +15,6 @@ import {
   type BackupCounts,
   BackupError,
   type BackupSource,
-  type BackupVersion,
   createBackup,
   type RestoreTarget,
   restoreBackup,
@@ -67,10 +66,10 @@ export function createBackupService(
   const backups = new ConcurrencyLimiter(1, "backup");
   const restores = new ConcurrencyLimiter(1, "restore");
   return {
-    async *backup({ versionMax }, context) {
+    async *backup(_request, context) {
       const leave = backups.enter();
       try {
-        yield* piecesOf(deps, versionMax >= 2 ? 2 : 1, context);
+        yield* piecesOf(deps, context);
       } catch (error) {
         throw callError(deps, error);
       } finally {
@@ -96,7 +95,6 @@ export function createBackupService(
 
 async function* piecesOf(
   { identity, store, storeId, documents = [], state, removals, clock, logger, draining }: BackupDeps,
-  version: BackupVersion,
   context: HandlerContext,
 ) {
   let sentAt = monotonicNow(clock);
@@ -110,7 +108,6 @@ async function* piecesOf(
     storeId: storeId(),
     brokerId: identity.brokerId,
     documents: saved.documents,
-    version,
     signal,
     onProgress: (now) => {
       counts = now;

@@ -2170,7 +2170,7 @@ export const AdoptedItemsSchema: GenMessage<AdoptedItems> = /*@__PURE__*/
  */
 export type BackupRequest = Message<"mon.v1.BackupRequest"> & {
   /**
-   * The newest version of the file format that the caller reads; 0 means 1.
+   * Set it to 2. A broker of 0.5.0 otherwise sends version 1 of the file format; later ones always send version 2.
    *
    * @generated from field: uint32 version_max = 1;
    */
