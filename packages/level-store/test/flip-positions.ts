@@ -36,8 +36,8 @@ async function segmentBoundaries(path: string): Promise<number[]> {
   const info = await SegmentFile.describe(dirname(path), basename(path));
   const file = new SegmentFile(dirname(path), info, createCaches(0, 0));
   const { groups, times } = await file.directory();
-  const data = (await file.groups(groups)).flatMap((group) => group!.layout.blocks);
-  const blocks = [...data, ...groups, ...times.blocks, ...file.trailers];
+  const data = (await file.groups(groups)).flatMap((group) => group!.layout.fileBlocks);
+  const blocks = [...data, ...groups, ...times.fileBlocks, ...file.trailers];
   return blocks.flatMap(({ at, size }) => [at, at + size - checksumBytes, at + size]);
 }
 

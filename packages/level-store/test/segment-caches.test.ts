@@ -118,10 +118,10 @@ it("a search of the head pauses sooner when the series are long", async () => {
 it("a query that reads more than the cache holds caches only its first blocks", async () => {
   const { file, folder } = await segmentWith(1e6);
   const [first, second] = file.trailers;
-  expect((await file.blocks([first!], 500_000)).size).toBe(1);
-  expect((await file.blocks([second!], 900_000)).size).toBe(1);
+  expect((await file.fileBlocks([first!], 500_000)).size).toBe(1);
+  expect((await file.fileBlocks([second!], 900_000)).size).toBe(1);
   await rm(folder, { recursive: true });
-  expect([...(await file.blocks(file.trailers)).keys()]).toEqual([first!.at]);
+  expect([...(await file.fileBlocks(file.trailers)).keys()]).toEqual([first!.at]);
 });
 
 it("a list of targets restores their keys, and caches only those of hosts with few", () => {

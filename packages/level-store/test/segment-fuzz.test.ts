@@ -46,7 +46,10 @@ async function fixture(random: () => number) {
   const info = await SegmentFile.describe(folder, name);
   const file = new SegmentFile(folder, info, createCaches(0, 0));
   const { groups, times } = await file.directory();
-  const blocks = [...times.blocks, ...(await file.groups(groups)).flatMap((group) => group!.layout.blocks)];
+  const blocks = [
+    ...times.fileBlocks,
+    ...(await file.groups(groups)).flatMap((group) => group!.layout.fileBlocks),
+  ];
 
   async function read(bytes: Uint8Array, listed = info, reduction?: Reduction) {
     await writeFile(join(folder, name), bytes);

@@ -9,7 +9,7 @@ import { PartNumbers, seriesOf } from "../src/segments/series-parts.ts";
 import { ShapeNumbers } from "../src/segments/shape-numbers.ts";
 
 /** For a directory, whether its store keeps chunks now. It is looked up when the directory is opened. */
-export const keepsChunks = new Map<string, () => boolean>();
+export const keepsChunks: Map<string, () => boolean> = new Map();
 
 const load = Contents.load;
 Contents.load = async (deps) => {

@@ -12,7 +12,7 @@ import {
 } from "../segments/page.ts";
 import { PageJoiner } from "../segments/page-joiner.ts";
 import { areEqual, type SegmentOutput, segmentName } from "../segments/segment-builder.ts";
-import { type Blocks, createCaches, extentIn, SegmentFile } from "../segments/segment-file.ts";
+import { createCaches, extentIn, type FileBlocks, SegmentFile } from "../segments/segment-file.ts";
 import { type Directory, type Group, readTimes } from "../segments/segment-index.ts";
 import { SegmentWriter } from "../segments/segment-writer.ts";
 import { nameOfKey, PartNumbers, type SeriesPart, StoredPart } from "../segments/series-parts.ts";
@@ -26,7 +26,7 @@ export interface MergeJob {
   readonly inputs: readonly MergeInput[];
   readonly level: number;
   readonly expiry?: ExpiryData | undefined;
-  /** Leaves out the blocks that cannot be read, instead of writing nothing. */
+  /** Leaves out the file blocks that cannot be read, instead of writing nothing. */
   readonly skipsDamage?: boolean;
   /** Shared memory. The job is abandoned when its only element is not 0. */
   readonly cancelled: Int32Array;
@@ -115,7 +115,7 @@ class Input {
   readonly #times: (readonly (BlockTimes | undefined)[] | undefined)[] = [];
   #nextGroup = 0;
   #group!: Group<string[]>;
-  #blocks!: Blocks;
+  #fileBlocks!: FileBlocks;
   #shapeIndex = 0;
   #extent = 0;
 
@@ -136,11 +136,11 @@ class Input {
     const directory = await this.#file.directory();
     this.#directory = directory;
     this.#numbers = new Int32Array(directory.targets.length).fill(-1);
-    const blocks = await this.#file.readSpans(directory.times.blocks);
+    const fileBlocks = await this.#file.readSpans(directory.times.fileBlocks);
     for (const host of directory.hosts.values()) {
       const hours = visibleHours(host, this.#hidden);
       if (hours === 0) continue;
-      const encoded = this.#checked(extentIn(blocks, directory.times, host.index));
+      const encoded = this.#checked(extentIn(fileBlocks, directory.times, host.index));
       if (encoded === undefined) continue;
       const times = readTimes(host, encoded, hours);
       for (let target = host.firstTarget; target < host.endTarget; target++) {
@@ -162,7 +162,7 @@ class Input {
     const group = await this.#file.readGroup(this.#directory.groups[this.#nextGroup++]!);
     if (this.#checked(group) === undefined) return;
     this.#group = group!;
-    this.#blocks = await this.#file.readSpans(this.#group.layout.blocks);
+    this.#fileBlocks = await this.#file.readSpans(this.#group.layout.fileBlocks);
     this.#shapeIndex = -1;
     this.#extent = 0;
     this.nextShape();
@@ -178,7 +178,7 @@ class Input {
   takeExtent(pages: Page[]): void {
     const { layout, targets, kinds } = this.#group;
     const extent = this.#extent++;
-    const encoded = this.#checked(extentIn(this.#blocks, layout, extent));
+    const encoded = this.#checked(extentIn(this.#fileBlocks, layout, extent));
     const known = pages.length;
     if (encoded !== undefined) readPages(encoded, kinds[extent]!, this.#times[targets[extent]!]!, pages);
     if (this.#tombstones.length > 0 || this.#expiry !== undefined) {
@@ -200,7 +200,7 @@ class Input {
     this.target = this.#extent < end ? this.#numbers[targets[this.#extent]!]! : noTarget;
   }
 
-  /** @param part - undefined when its block is damaged */
+  /** @param part - undefined when its file block is damaged */
   #checked<T>(part: T | undefined): T | undefined {
     if (part !== undefined || this.#skipsDamage) return part;
     throw segmentDamage(this.info.name, "a block does not pass its checksum");

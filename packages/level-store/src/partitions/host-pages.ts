@@ -7,7 +7,7 @@ import { pieceMax } from "../query/host-segments.ts";
 import { Search } from "../query/search.ts";
 import { checksumBytes, rangeOfWindow, type Span } from "../segments/format.ts";
 import { type BlockTimes, cutPages, type Encoded, memoryOf, type Page, readPages } from "../segments/page.ts";
-import type { Blocks } from "../segments/segment-file.ts";
+import type { FileBlocks } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
@@ -72,8 +72,8 @@ export class HostPages {
       const bytes = sizeOf(extents) + extentBytes * extents.length;
       if (bytes > bytesLeft) return false;
       bytesLeft -= bytes;
-      spans.add(extents[0]!.place.block);
-      for (const { block } of extents) spans.add(block);
+      spans.add(extents[0]!.place.fileBlock);
+      for (const { fileBlock } of extents) spans.add(fileBlock);
       return true;
     });
     const blocks = await segment.file.readSpans([...spans]);
@@ -85,7 +85,7 @@ export class HostPages {
     return loaded;
   }
 
-  static #copy(search: Search, found: FoundHost, blocks: Blocks): HostPages | undefined {
+  static #copy(search: Search, found: FoundHost, blocks: FileBlocks): HostPages | undefined {
     const all = search.extentsOf(found);
     const { place } = all[0]!;
     const size = sizeOf(all);
@@ -98,12 +98,12 @@ export class HostPages {
       end += source.end - source.start;
       return { memory, start, end };
     };
-    const times = bytesAt(place, blocks.get(place.block.at));
+    const times = bytesAt(place, blocks.get(place.fileBlock.at));
     if (times === undefined) return undefined;
     const kept: Extent[] = [];
     for (const { shape, target, extents } of search.seriesOf(found)) {
       for (const extent of extents) {
-        const source = bytesAt(extent, blocks.get(extent.block.at));
+        const source = bytesAt(extent, blocks.get(extent.fileBlock.at));
         if (source === undefined) return undefined;
         const series = seriesOf(shape, target, extent.kind);
         const { start } = keep(source);

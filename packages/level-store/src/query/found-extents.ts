@@ -4,11 +4,11 @@ import type { Encoded } from "../segments/page.ts";
 import type { Group, SegmentHost, TargetDirectory } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 
-/** A range of bytes within a block of a segment. */
+/** A range of bytes within a file block of a segment. */
 export interface Location {
-  readonly block: Span;
-  /** Identifies the block within one search. A block may have several ids. */
-  readonly blockId: number;
+  readonly fileBlock: Span;
+  /** Identifies the file block within one search. A file block may have several ids. */
+  readonly fileBlockId: number;
   readonly offset: number;
   readonly length: number;
 }
@@ -56,7 +56,7 @@ const column = {
   shape: 2,
   kind: 3,
   hours: 4,
-  blockId: 5,
+  fileBlockId: 5,
   offset: 6,
   length: 7,
   previous: 8,
@@ -76,11 +76,11 @@ const rowsPerChunk = 512;
 export class FoundExtents {
   readonly #chunks: Int32Array[] = [];
   readonly #places: HostInSegment[] = [];
-  /** These two are indexed by block id. */
-  readonly #blocks: Span[] = [];
+  /** These two are indexed by file block id. */
+  readonly #fileBlocks: Span[] = [];
   readonly #indexBytes: number[] = [];
   readonly #deleted = new Map<number, readonly TimeRange[]>();
-  #lastBlockId = 0;
+  #lastFileBlockId = 0;
   #reservedRows = 0;
   #size = 0;
   readonly #hold: ((bytes: number) => void) | undefined;
@@ -99,12 +99,12 @@ export class FoundExtents {
     { segment, host, range, hours }: Omit<HostInSegment, keyof Location>,
     { times }: TargetDirectory,
   ): number {
-    const block = times.blockOf(host.index);
+    const fileBlock = times.fileBlockOf(host.index);
     const last = this.#places.at(-1);
-    const blockId = last?.block === block ? last.blockId : this.#addBlock(block, 0);
+    const fileBlockId = last?.fileBlock === fileBlock ? last.fileBlockId : this.#addFileBlock(fileBlock, 0);
     const offset = times.offsets[host.index]!;
     const length = times.lengths[host.index]!;
-    return this.#places.push({ block, blockId, offset, length, segment, host, range, hours }) - 1;
+    return this.#places.push({ fileBlock, fileBlockId, offset, length, segment, host, range, hours }) - 1;
   }
 
   place(number: number): HostInSegment {
@@ -114,9 +114,9 @@ export class FoundExtents {
   /** Appends an extent to those of a host. */
   add(chain: ExtentChain, { place, group, index, shape, target, deleted }: IndexEntry): void {
     const { layout } = group;
-    const block = layout.blockOf(index);
-    if (this.#blocks[this.#lastBlockId] !== block)
-      this.#lastBlockId = this.#addBlock(block, group.indexBytesPerExtent);
+    const fileBlock = layout.fileBlockOf(index);
+    if (this.#fileBlocks[this.#lastFileBlockId] !== fileBlock)
+      this.#lastFileBlockId = this.#addFileBlock(fileBlock, group.indexBytesPerExtent);
     const row = chain.extentCount % rowsPerRun === 0 ? this.#reserveRun() : chain.lastExtent + 1;
     if (deleted !== undefined) this.#deleted.set(row, deleted);
     const chunk = this.#chunks[Math.floor(row / rowsPerChunk)]!;
@@ -126,7 +126,7 @@ export class FoundExtents {
     chunk[at + column.shape] = shape;
     chunk[at + column.kind] = group.kinds[index]!;
     chunk[at + column.hours] = group.hours[index]!;
-    chunk[at + column.blockId] = this.#lastBlockId;
+    chunk[at + column.fileBlockId] = this.#lastFileBlockId;
     chunk[at + column.offset] = layout.offsets[index]!;
     chunk[at + column.length] = layout.lengths[index]!;
     chunk[at + column.previous] = chain.lastExtent;
@@ -141,10 +141,10 @@ export class FoundExtents {
     for (let i = extentCount - 1, row = lastExtent; i >= 0; i--) {
       const chunk = this.#chunks[Math.floor(row / rowsPerChunk)]!;
       const at = (row % rowsPerChunk) * columns;
-      const blockId = chunk[at + column.blockId]!;
+      const fileBlockId = chunk[at + column.fileBlockId]!;
       extents[i] = {
-        block: this.#blocks[blockId]!,
-        blockId,
+        fileBlock: this.#fileBlocks[fileBlockId]!,
+        fileBlockId,
         offset: chunk[at + column.offset]!,
         length: chunk[at + column.length]! >>> 0,
         place: this.#places[chunk[at + column.place]!]!,
@@ -161,13 +161,13 @@ export class FoundExtents {
   }
 
   /** Returns the size of an extent in its file, with its share of the index. */
-  storedBytesOf({ length, blockId }: FoundExtent): number {
-    return length + this.#indexBytes[blockId]!;
+  storedBytesOf({ length, fileBlockId }: FoundExtent): number {
+    return length + this.#indexBytes[fileBlockId]!;
   }
 
-  #addBlock(block: Span, indexBytesPerExtent: number): number {
+  #addFileBlock(fileBlock: Span, indexBytesPerExtent: number): number {
     this.#indexBytes.push(indexBytesPerExtent);
-    return this.#blocks.push(block) - 1;
+    return this.#fileBlocks.push(fileBlock) - 1;
   }
 
   /** Returns the first row of a new run. */
@@ -182,7 +182,13 @@ export class FoundExtents {
   }
 }
 
-/** Returns the bytes at a location. @param block - undefined when it is damaged */
-export function bytesAt({ offset, length }: Location, block: Encoded | undefined): Encoded | undefined {
-  return block && { memory: block.memory, start: block.start + offset, end: block.start + offset + length };
+/** Returns the bytes at a location. @param file block - undefined when it is damaged */
+export function bytesAt({ offset, length }: Location, fileBlock: Encoded | undefined): Encoded | undefined {
+  return (
+    fileBlock && {
+      memory: fileBlock.memory,
+      start: fileBlock.start + offset,
+      end: fileBlock.start + offset + length,
+    }
+  );
 }

@@ -61,8 +61,8 @@ export class HostSegments {
       const { segment, host, hours } = place;
       const wanted = hours & hoursIn(host, range);
       if (wanted === 0) continue;
-      const blocks = await segment.file.blocks([place.block]);
-      const encoded = bytesAt(place, blocks.get(place.block.at));
+      const fileBlocks = await segment.file.fileBlocks([place.fileBlock]);
+      const encoded = bytesAt(place, fileBlocks.get(place.fileBlock.at));
       for (const block of encoded === undefined ? [] : readTimes(host, encoded, wanted))
         rows += Math.max(0, ...(block?.sets ?? []).map(({ count }) => count));
     }

@@ -29,13 +29,13 @@ export const batchMax: Readonly<Record<"bytes" | "extents", number>> = {
   bytes: 4 * 1024 * 1024,
   extents: 32_768,
 };
-/** Each batch opens all its files. A batch with many of them may therefore have this much for each, up to a share of the block cache. */
+/** Each batch opens all its files. A batch with many of them may therefore have this much for each, up to a share of the file block cache. */
 const longRangeMax = { bytesPerSegment: 256 * 1024, cacheShare: 1 / 4 } as const;
 
-/** Series whose blocks are loaded together, with few reads. */
+/** Series whose file blocks are loaded together, with few reads. */
 export class ReadBatch {
   readonly parts: BatchPart[] = [];
-  /** The blocks that have the pages and the time sets, by segment and block id. */
+  /** The file blocks that have the pages and the time sets, by segment and file block id. */
   readonly spans: Map<Segment, Map<number, Span>> = new Map();
   #bytes = 0;
   #bytesMax: number = batchMax.bytes;
@@ -57,14 +57,14 @@ export class ReadBatch {
     let last: HostInSegment | undefined;
     let spans: Map<number, Span> | undefined;
     for (let i = 0; i < extents.length; i++) {
-      const { place, hours, blockId, block } = extents[i]!;
+      const { place, hours, fileBlockId, fileBlock } = extents[i]!;
       if ((hours & hoursToRead(place, range)) === 0) continue;
       if (spans === undefined || place !== last) {
         spans = this.spans.get(place.segment) ?? this.#addSegment(place.segment);
-        spans.set(place.blockId, place.block);
+        spans.set(place.fileBlockId, place.fileBlock);
         last = place;
       }
-      spans.set(blockId, block);
+      spans.set(fileBlockId, fileBlock);
     }
   }
 
@@ -73,7 +73,7 @@ export class ReadBatch {
     const wantedBytes = longRangeMax.bytesPerSegment * this.spans.set(segment, spans).size;
     this.#bytesMax = Math.max(
       batchMax.bytes,
-      Math.min(wantedBytes, longRangeMax.cacheShare * segment.file.blockCacheBytes),
+      Math.min(wantedBytes, longRangeMax.cacheShare * segment.file.fileBlockCacheBytes),
     );
     return spans;
   }

@@ -159,7 +159,7 @@ export class SegmentSearch {
       const some = spans.slice(begin, next);
       const groups = candidates ? await file.groupsOf(directory, some, candidates) : await file.groups(some);
       for (const [offset, group] of groups.entries()) {
-        if (group === undefined) this.#found.missing.add(segment.noteDamagedBlock());
+        if (group === undefined) this.#found.missing.add(segment.noteDamagedFileBlock());
         for (let index = 0; group !== undefined && index < group.shapeCount; index++) {
           if (this.#pace.isSpent(1)) await this.#pace.breathe();
           if (mayMatch !== undefined && !mayMatch(begin + offset, index)) continue;

@@ -87,7 +87,7 @@ export class SeriesReader {
   /** Yields the series that have samples in the range, in the order given. */
   async *read(hosts: Iterable<WantedHost>): AsyncGenerator<ReadPart> {
     let open: OpenHost | undefined;
-    for await (const { batch, blocks, uncached } of this.#loaded(batchesOf(hosts, this.#range))) {
+    for await (const { batch, fileBlocks, uncached } of this.#loaded(batchesOf(hosts, this.#range))) {
       for (const { host, series, isLast } of batch.parts) {
         if (open?.host !== host) open = this.#open(host);
         let read: ReadSeries[] = [];
@@ -95,7 +95,7 @@ export class SeriesReader {
         const all = series();
         for (let i = 0; i < all.length; i++) {
           const one = all[i]!;
-          const decoded = this.#decode(one, open, blocks);
+          const decoded = this.#decode(one, open, fileBlocks);
           if (decoded !== undefined) read.push(decoded);
           const isTurnOver = this.#work >= (this.#isLoading ? samplesPerLoadingTurn : samplesPerTurn);
           isDue ||= isTurnOver;
@@ -133,13 +133,13 @@ export class SeriesReader {
   ): AsyncGenerator<{ readonly found: FoundSeries; readonly sets: readonly TimeSet[] }> {
     const times: OpenHost["times"] = new Map();
     for (const batch of batchesOf([wanted], this.#range)) {
-      const { blocks } = await this.#load(batch);
+      const { fileBlocks } = await this.#load(batch);
       for (const found of batch.parts.flatMap(({ series }) => series()))
-        yield { found, sets: this.#pagesOf(found.extents, times, blocks).map((page) => page.times) };
+        yield { found, sets: this.#pagesOf(found.extents, times, fileBlocks).map((page) => page.times) };
     }
   }
 
-  /** Yields batches with their blocks. The next batch is loaded while the caller decodes one. */
+  /** Yields batches with their file blocks. The next batch is loaded while the caller decodes one. */
   async *#loaded(batches: Iterable<ReadBatch>): AsyncGenerator<LoadedBatch> {
     let loading: Promise<LoadedBatch> | undefined;
     let settled: Promise<unknown> | undefined;
@@ -160,17 +160,17 @@ export class SeriesReader {
 
   async #load(batch: ReadBatch): Promise<LoadedBatch> {
     const uncached: ArrayBuffer[] = [];
-    const blocks = new Map<number, Encoded | undefined>();
+    const fileBlocks = new Map<number, Encoded | undefined>();
     this.#isLoading = true;
     for (const [segment, spans] of batch.spans) {
       const wanted = new Set(spans.values());
       for (const { size } of wanted) this.#scannedBytes += size;
-      const loaded = await segment.file.blocks(wanted, this.#scannedBytes, uncached);
-      for (const [blockId, { at }] of spans) blocks.set(blockId, loaded.get(at));
+      const loaded = await segment.file.fileBlocks(wanted, this.#scannedBytes, uncached);
+      for (const [fileBlockId, { at }] of spans) fileBlocks.set(fileBlockId, loaded.get(at));
     }
     this.#isLoading = false;
     this.#signal?.throwIfAborted();
-    return { batch, blocks, uncached };
+    return { batch, fileBlocks, uncached };
   }
 
   #open(host: FoundHost): OpenHost {
@@ -178,7 +178,7 @@ export class SeriesReader {
     return { host, heads, times: new Map() };
   }
 
-  #pagesOf(extents: readonly FoundExtent[], timesOf: OpenHost["times"], blocks: BlocksById): Page[] {
+  #pagesOf(extents: readonly FoundExtent[], timesOf: OpenHost["times"], fileBlocks: FileBlocksById): Page[] {
     const pages: Page[] = [];
     for (let i = 0; i < extents.length; i++) {
       const extent = extents[i]!;
@@ -187,13 +187,13 @@ export class SeriesReader {
       if ((extent.hours & hours) === 0) continue;
       let times = timesOf.get(place);
       if (times === undefined) {
-        const encoded = bytesAt(place, blocks.get(place.blockId));
+        const encoded = bytesAt(place, fileBlocks.get(place.fileBlockId));
         times = encoded && readTimes(place.host, encoded, hours);
         timesOf.set(place, times);
       }
-      const bytes = bytesAt(extent, blocks.get(extent.blockId));
+      const bytes = bytesAt(extent, fileBlocks.get(extent.fileBlockId));
       const known = pages.length;
-      if (times === undefined || bytes === undefined) this.#missing.add(place.segment.noteDamagedBlock());
+      if (times === undefined || bytes === undefined) this.#missing.add(place.segment.noteDamagedFileBlock());
       else readPages(bytes, extent.kind, times, pages);
       if (deleted !== undefined) cutPages(pages, known, deleted);
     }
@@ -212,26 +212,26 @@ export class SeriesReader {
     { shape, target, kind, extents }: FoundSeries,
     tails: readonly Samples[],
     { times }: OpenHost,
-    blocks: BlocksById,
+    fileBlocks: FileBlocksById,
   ): ReadSeries | undefined {
     summaries.work = 0;
     const reduced = summaries.read(extents, {
-      bytesAt: (location) => bytesAt(location, blocks.get(location.blockId)),
-      pagesOf: (some) => this.#pagesOf(some, times, blocks),
-      join: (some) => this.#join(this.#pagesOf(some, times, blocks), tails),
+      bytesAt: (location) => bytesAt(location, fileBlocks.get(location.fileBlockId)),
+      pagesOf: (some) => this.#pagesOf(some, times, fileBlocks),
+      join: (some) => this.#join(this.#pagesOf(some, times, fileBlocks), tails),
     });
     this.#work += summaries.work;
     return reduced && { series: seriesOf(shape, target, kind), ...reduced, flags: undefined, conflicts: 0 };
   }
 
-  #decode(found: FoundSeries, open: OpenHost, blocks: BlocksById): ReadSeries | undefined {
+  #decode(found: FoundSeries, open: OpenHost, fileBlocks: FileBlocksById): ReadSeries | undefined {
     const tails = new Array<Samples>(found.heads.length / 2);
     for (let i = 0; i < tails.length; i++)
       tails[i] = open.heads[found.heads[2 * i]!]![found.heads[2 * i + 1]!]!;
     const summaries = this.#summaries && !isHistogramPart(found.shape) ? this.#summaries : undefined;
-    const reduced = summaries && this.#reduce(summaries, found, tails, open, blocks);
+    const reduced = summaries && this.#reduce(summaries, found, tails, open, fileBlocks);
     if (reduced !== undefined) return reduced.values.length === 0 ? undefined : reduced;
-    const pages = this.#pagesOf(found.extents, open.times, blocks);
+    const pages = this.#pagesOf(found.extents, open.times, fileBlocks);
     const joined = this.#join(pages, tails);
     if (joined === undefined) return undefined;
     const { timestampsMs: whole, values, flags, conflicts } = joined;
@@ -265,12 +265,12 @@ interface OpenHost {
   readonly times: Map<HostInSegment, ReturnType<typeof readTimes> | undefined>;
 }
 
-/** A block that is damaged is undefined. */
-type BlocksById = ReadonlyMap<number, Encoded | undefined>;
+/** A file block that is damaged is undefined. */
+type FileBlocksById = ReadonlyMap<number, Encoded | undefined>;
 
 interface LoadedBatch {
   readonly batch: ReadBatch;
-  readonly blocks: BlocksById;
-  /** The buffers of those blocks that only this batch uses. */
+  readonly fileBlocks: FileBlocksById;
+  /** The buffers of those file blocks that only this batch uses. */
   readonly uncached: readonly ArrayBuffer[];
 }

@@ -11,7 +11,7 @@ import { hoursToRead } from "./read-batches.ts";
 
 /** Gives access to the stored samples of one series. */
 export interface StoredSamples {
-  /** @returns undefined if the block is damaged */
+  /** @returns undefined if the file block is damaged */
   readonly bytesAt: (location: Location) => Encoded | undefined;
   readonly pagesOf: (extents: readonly FoundExtent[]) => Page[];
   /** Decodes some extents, and folds them with the samples in the head. @returns undefined if there are no samples */

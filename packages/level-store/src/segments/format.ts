@@ -3,8 +3,8 @@ import { crc32, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { blockMs, StoreError } from "@mon/store";
 
 export const segmentVersion = 1;
-/** A block of extents is closed when it has at least this many bytes. */
-export const blockBytesMin = 4_096;
+/** A file block of extents is closed when it has at least this many bytes. */
+export const fileBlockBytesMin = 4_096;
 export const checksumBytes = 4;
 /** A page's header holds its hour in the window and its time set as `set × hourRadix + hour`. */
 export const hourRadix = 32;

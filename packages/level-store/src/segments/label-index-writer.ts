@@ -31,8 +31,8 @@ export class LabelIndexWriter {
     if (this.#lists !== undefined && this.#lists.memoryBytes > memoryBytesMax) this.#lists = undefined;
   }
 
-  /** @param writeBlock - appends a block to the file */
-  finish(writeBlock: (content: Uint8Array) => Span): LabelIndexRecord | undefined {
+  /** @param writeFileBlock - appends a block to the file */
+  finish(writeFileBlock: (content: Uint8Array) => Span): LabelIndexRecord | undefined {
     const lists = this.#lists;
     if (lists === undefined) return undefined;
     const { labels } = lists;
@@ -47,7 +47,7 @@ export class LabelIndexWriter {
       for (let next = 0; next < numbers.length; out.clear()) {
         const first = next;
         while (next < numbers.length && out.length < labelBlockBytesMin) lists.write(numbers[next++]!, out);
-        const { at, size } = writeBlock(compressIndex(out.bytes.subarray(0, out.length)));
+        const { at, size } = writeFileBlock(compressIndex(out.bytes.subarray(0, out.length)));
         blocks.push([name, labels.labelAt(numbers[first]!).value, next - first, at, size]);
       }
     }

@@ -22,12 +22,12 @@ export async function scrub(
     await pace(spans.reduce((sum, span) => sum + span.size, 0));
     return size === spans.length;
   };
-  if (!(await areSound(directory.times.blocks))) return segment.noteDamagedBlock();
+  if (!(await areSound(directory.times.fileBlocks))) return segment.noteDamagedFileBlock();
   for (const span of directory.groups) {
     // Caching every index would evict those that queries use.
     const group = await file.readGroup(span);
-    if (group === undefined || !(await areSound([...group.layout.blocks, span])))
-      return segment.noteDamagedBlock();
+    if (group === undefined || !(await areSound([...group.layout.fileBlocks, span])))
+      return segment.noteDamagedFileBlock();
   }
   for (const span of directory.labels?.spans ?? []) {
     if (await areSound([span])) continue;

@@ -25,19 +25,19 @@ import { Directory, Group, readKeys, type ShapesReader, type TargetDirectory } f
 
 /** The caches that the segments of a store share. They are separate, so that a large read does not evict the indexes. */
 export interface SegmentCaches {
-  readonly blocks: FifoCache;
+  readonly fileBlocks: FifoCache;
   readonly indexes: FifoCache;
   readonly excerpts: FifoCache;
   /** Returns the parser whose labels the cached groups share. It is replaced when it is full, and is freed with its last group. */
   keyParser(): KeyParser;
 }
 
-export function createCaches(blockBytes: number, indexBytes: number): SegmentCaches {
+export function createCaches(fileBlockBytes: number, indexBytes: number): SegmentCaches {
   const excerptBytes = indexBytes / 8;
   const parserBytes = indexBytes / 4;
   let last: WeakRef<KeyParser> | undefined;
   return {
-    blocks: new FifoCache(blockBytes),
+    fileBlocks: new FifoCache(fileBlockBytes),
     indexes: new FifoCache(indexBytes - excerptBytes - parserBytes),
     excerpts: new FifoCache(excerptBytes),
     keyParser() {
@@ -50,15 +50,15 @@ export function createCaches(blockBytes: number, indexBytes: number): SegmentCac
   };
 }
 
-/** Blocks, with their checksums, by their position in the file. Those of one read share their memory. One that is damaged is absent. */
-export type Blocks = ReadonlyMap<number, Encoded>;
+/** File blocks, with their checksums, by their position in the file. Those of one read share their memory. One that is damaged is absent. */
+export type FileBlocks = ReadonlyMap<number, Encoded>;
 
 /** Two spans are read together when the gap between them is at most this long, up to a size. */
 const gapBytesMax = 8_192;
 const readBytesMax = 512 * 1024;
 /** Node's thread pool has four threads, and the journal's syncs need one of them. */
 const readsAtOnce = 2;
-/** One query fills at most this share of the block cache. Otherwise a large one would evict its own blocks before it is repeated. */
+/** One query fills at most this share of the file block cache. Otherwise a large one would evict its own file blocks before it is repeated. */
 const scanShareMax = 0.75;
 /** The caches drop a segment that nothing has read for this long. They would otherwise stay full of hosts that have left. */
 const idleMsMax = 120_000;
@@ -74,7 +74,7 @@ export class SegmentFile {
   readonly info: SegmentInfo;
   readonly #path: string;
   readonly #caches: SegmentCaches;
-  readonly #blocks = new Map<number, Encoded>();
+  readonly #fileBlocks = new Map<number, Encoded>();
   readonly #groups = new Map<number, Group>();
   readonly #labelBlocks = new Map<number, LabelBlock>();
   /** The results of {@link groupsOf}, by position and targets. */
@@ -125,8 +125,8 @@ export class SegmentFile {
     };
   }
 
-  get blockCacheBytes(): number {
-    return this.#caches.blocks.bytesMax;
+  get fileBlockCacheBytes(): number {
+    return this.#caches.fileBlocks.bytesMax;
   }
 
   /** The spans of the two copies of the directory. */
@@ -226,7 +226,7 @@ export class SegmentFile {
     this.#groups.clear();
     this.#labelBlocks.clear();
     this.#pickedGroups.clear();
-    this.#blocks.clear();
+    this.#fileBlocks.clear();
   }
 
   /** Loads the indexes of groups. @returns them in the order given; undefined for one that is damaged */
@@ -253,7 +253,7 @@ export class SegmentFile {
   /**
    * Like {@link groups}, but the result may have only the extents of some targets. In a large fleet, the whole indexes that the
    * dashboard of one host needs exceed the cache, so each refresh would decode them again. The extents of few targets are therefore
-   * cached on their own, in the cache of the blocks that they refer to.
+   * cached on their own, in the cache of the file blocks that they refer to.
    *
    * @param targets - ascending indexes in `directory.targets`
    */
@@ -273,7 +273,7 @@ export class SegmentFile {
       const picked = whole.shift()?.pick(targets);
       if (picked === undefined) return undefined;
       this.#pickedGroups.set(key, picked);
-      this.#caches.blocks.add(
+      this.#caches.fileBlocks.add(
         picked.memoryBytes + picked.shapes.memoryBytes + key.length,
         deleting(this.#pickedGroups, [key]),
       );
@@ -310,43 +310,46 @@ export class SegmentFile {
   }
 
   /**
-   * Loads blocks, from the cache where it has them.
+   * Loads file blocks, from the cache where it has them.
    *
-   * @param scannedBytes - the size of all blocks that the caller's query has asked for, including these
+   * @param scannedBytes - the size of all file blocks that the caller's query has asked for, including these
    * @param uncached - receives the buffers that were read and not cached, which belong to the caller
    */
-  async blocks(spans: Iterable<Span>, scannedBytes = 0, uncached?: ArrayBuffer[]): Promise<Blocks> {
-    const fillsCache = scannedBytes <= scanShareMax * this.#caches.blocks.bytesMax;
+  async fileBlocks(spans: Iterable<Span>, scannedBytes = 0, uncached?: ArrayBuffer[]): Promise<FileBlocks> {
+    const fillsCache = scannedBytes <= scanShareMax * this.#caches.fileBlocks.bytesMax;
     const found = new Map<number, Encoded>();
     const absent: Span[] = [];
     for (const span of spans) {
-      const cached = this.#blocks.get(span.at);
+      const cached = this.#fileBlocks.get(span.at);
       if (cached === undefined) absent.push(span);
       else found.set(span.at, cached);
     }
-    await this.#read(absent, (blocks, buffer) => {
-      for (const [at, block] of blocks) found.set(at, block);
+    await this.#read(absent, (fileBlocks, buffer) => {
+      for (const [at, fileBlock] of fileBlocks) found.set(at, fileBlock);
       if (!fillsCache) {
         uncached?.push(buffer);
         return;
       }
-      for (const [at, block] of blocks) this.#blocks.set(at, block);
-      // The blocks of one read share its buffer, so they are evicted together.
-      this.#caches.blocks.add(buffer.byteLength, deleting(this.#blocks, [...blocks.keys()]));
+      for (const [at, fileBlock] of fileBlocks) this.#fileBlocks.set(at, fileBlock);
+      // The file blocks of one read share its buffer, so they are evicted together.
+      this.#caches.fileBlocks.add(buffer.byteLength, deleting(this.#fileBlocks, [...fileBlocks.keys()]));
     });
     return found;
   }
 
   /** Reads spans from the disk, and verifies their checksums. */
-  async readSpans(spans: readonly Span[]): Promise<Blocks> {
+  async readSpans(spans: readonly Span[]): Promise<FileBlocks> {
     const found = new Map<number, Encoded>();
-    await this.#read(spans, (blocks) => {
-      for (const [at, block] of blocks) found.set(at, block);
+    await this.#read(spans, (fileBlocks) => {
+      for (const [at, fileBlock] of fileBlocks) found.set(at, fileBlock);
     });
     return found;
   }
 
-  async #read(spans: readonly Span[], onRead: (blocks: Blocks, buffer: ArrayBuffer) => void): Promise<void> {
+  async #read(
+    spans: readonly Span[],
+    onRead: (fileBlocks: FileBlocks, buffer: ArrayBuffer) => void,
+  ): Promise<void> {
     if (spans.length === 0) return;
     await using file = await openFile(this.#path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "ENOENT") throw error;
@@ -361,12 +364,12 @@ export class SegmentFile {
         const last = together.at(-1)!;
         const bytes = await readAt(file, first, last.at + last.size - first);
         const memory = memoryOf(bytes);
-        const blocks = new Map<number, Encoded>();
+        const fileBlocks = new Map<number, Encoded>();
         for (const { at, size } of together) {
-          const block = { memory, start: at - first, end: at - first + size };
-          if (isIntact(block, at)) blocks.set(at, block);
+          const fileBlock = { memory, start: at - first, end: at - first + size };
+          if (isIntact(fileBlock, at)) fileBlocks.set(at, fileBlock);
         }
-        onRead(blocks, bytes.buffer);
+        onRead(fileBlocks, bytes.buffer);
       }
     };
     await Promise.all(Array.from({ length: readsAtOnce }, work));
@@ -393,19 +396,19 @@ export function unreadableFile(name: string): StoreError {
   return segmentDamage(name, "the file is missing or truncated, or its directory is damaged");
 }
 
-/** Returns the bytes of an extent, or undefined when its block is damaged. */
-export function extentIn(blocks: Blocks, layout: ExtentLayout, extent: number): Encoded | undefined {
-  const block = blocks.get(layout.blockOf(extent).at);
-  if (block === undefined) return undefined;
-  const start = block.start + layout.offsets[extent]!;
-  return { memory: block.memory, start, end: start + layout.lengths[extent]! };
+/** Returns the bytes of an extent, or undefined when its file block is damaged. */
+export function extentIn(fileBlocks: FileBlocks, layout: ExtentLayout, extent: number): Encoded | undefined {
+  const fileBlock = fileBlocks.get(layout.fileBlockOf(extent).at);
+  if (fileBlock === undefined) return undefined;
+  const start = fileBlock.start + layout.offsets[extent]!;
+  return { memory: fileBlock.memory, start, end: start + layout.lengths[extent]! };
 }
 
-function bytesOf(block: Encoded | undefined): Uint8Array | undefined {
-  return block?.memory.bytes.subarray(block.start, block.end);
+function bytesOf(fileBlock: Encoded | undefined): Uint8Array | undefined {
+  return fileBlock?.memory.bytes.subarray(fileBlock.start, fileBlock.end);
 }
 
-/** Whether a block was read completely, and has the right checksum for its position in the file. */
+/** Whether a file block was read completely, and has the right checksum for its position in the file. */
 function isIntact({ memory: { bytes, view }, start, end }: Encoded, at: number): boolean {
   if (end > bytes.length) return false;
   const contentEnd = end - checksumBytes;

@@ -126,7 +126,7 @@ export function readTimes(
   return blocks;
 }
 
-/** The approximate memory of a group with its empty arrays, and of the span of a block. */
+/** The approximate memory of a group with its empty arrays, and of the span of a file block. */
 const groupBytes = 2_000;
 const spanBytes = 50;
 
@@ -201,7 +201,8 @@ export class Group<Shapes = ShapeList> {
     const shapes = readShapes(reader.take(reader.remaining), shapeCount);
     const layout = new ExtentLayout(dataAt, lengths);
     const indexBytesPerExtent = storedBytes / Math.max(count, 1);
-    const memoryBytes = groupBytes + firstExtents.byteLength + 22 * count + spanBytes * layout.blocks.length;
+    const memoryBytes =
+      groupBytes + firstExtents.byteLength + 22 * count + spanBytes * layout.fileBlocks.length;
     return new Group({
       shapes,
       firstExtents,

@@ -82,7 +82,7 @@ export class Segment implements Hidden {
     return this.damage;
   }
 
-  noteDamagedBlock(): string {
+  noteDamagedFileBlock(): string {
     return this.noteDamage(segmentDamage(this.info.name, "a block does not pass its checksum").message);
   }
 

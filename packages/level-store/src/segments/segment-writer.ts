@@ -9,10 +9,10 @@ import { hashOfPart, SampleSum } from "../checksums/sample-sum.ts";
 import { formatChecksums } from "../checksums/segment-checksums.ts";
 import { defaults } from "../options.ts";
 import {
-  blockBytesMin,
   checksumOf,
   compressIndex,
   type DirectoryRecord,
+  fileBlockBytesMin,
   type GroupRecord,
   type HostRecord,
   hourOf,
@@ -153,10 +153,10 @@ export class SegmentWriter implements Disposable {
     const timesAt = this.#position;
     const written = [...new Set(this.#hostOfTarget)].filter((host) => host.hours.length > 0);
     const hosts = written.map((host) => this.#writeTimes(host));
-    this.#endBlock();
+    this.#endFileBlock();
     const labels =
       this.#labelIndex.shapeCount > (this.#segment.unindexedShapesMax ?? defaults.unindexedShapesMax)
-        ? this.#labelIndex.finish((content) => this.#writeBlock(content))
+        ? this.#labelIndex.finish((content) => this.#writeFileBlock(content))
         : undefined;
     const directory: DirectoryRecord = {
       version: segmentVersion,
@@ -176,7 +176,7 @@ export class SegmentWriter implements Disposable {
     for (let copy = 0; copy < 2; copy++) {
       this.#out.put(compressed);
       this.#out.word(compressed.length);
-      this.#endBlock();
+      this.#endFileBlock();
     }
     this.#write();
     fdatasyncSync(this.#fd);
@@ -257,7 +257,7 @@ export class SegmentWriter implements Disposable {
   #endGroup(): void {
     const { dataAt, names, shapes, counts, count, extents } = this.#group;
     if (count === 0) return;
-    this.#endBlock();
+    this.#endFileBlock();
     const index = new ByteWriter();
     index.varint(dataAt);
     index.varint(counts.length);
@@ -266,14 +266,17 @@ export class SegmentWriter implements Disposable {
     const keysAt = index.length;
     index.put(Buffer.from(shapes.join("\n")));
     this.#labelIndex.addGroup(index.bytes.subarray(keysAt, index.length), shapes.length);
-    this.#groups.push({ ...this.#writeBlock(compressIndex(index.bytes.subarray(0, index.length))), names });
+    this.#groups.push({
+      ...this.#writeFileBlock(compressIndex(index.bytes.subarray(0, index.length))),
+      names,
+    });
     this.#group = newGroup(this.#position);
   }
 
-  #writeBlock(content: Uint8Array): Span {
+  #writeFileBlock(content: Uint8Array): Span {
     const at = this.#position;
     this.#out.put(content);
-    this.#endBlock();
+    this.#endFileBlock();
     return { at, size: this.#position - at };
   }
 
@@ -293,12 +296,12 @@ export class SegmentWriter implements Disposable {
     return [hostId, mask, minMs, maxMs, bytes];
   }
 
-  /** Closes the block if it is full. `ExtentLayout` applies the same rule to find the blocks again. */
+  /** Closes the file block if it is full. `ExtentLayout` applies the same rule to find the file blocks again. */
   #endExtent(): void {
-    if (this.#out.length - this.#blockStart >= blockBytesMin) this.#endBlock();
+    if (this.#out.length - this.#blockStart >= fileBlockBytesMin) this.#endFileBlock();
   }
 
-  #endBlock(): void {
+  #endFileBlock(): void {
     const out = this.#out;
     if (out.length === this.#blockStart) return;
     out.word(
