@@ -2,7 +2,7 @@
 import { getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { SnapshotReader } from "@mon/level-store/internal";
-import { TaskServer } from "@mon/query-node/internal-engine";
+import { WorkerServer } from "@mon/query-node/internal-engine";
 
 /** A thread with this much more niceness gets a third of the CPU time of one that it competes with. */
 const addedNiceness = 5;
@@ -10,7 +10,7 @@ const nicenessMax = 19;
 
 if (parentPort === null) throw new Error("this file runs only in a worker thread");
 const snapshots = new SnapshotReader();
-new TaskServer(parentPort, (data, shard) => snapshots.open(data, shard));
+new WorkerServer(parentPort, (data, shard) => snapshots.open(data, shard));
 
 // Linux has a priority for each thread, and other systems have one for the whole process.
 if (workerData === "queries" && process.platform === "linux") {

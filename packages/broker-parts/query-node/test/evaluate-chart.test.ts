@@ -1,7 +1,7 @@
 import { Labels, type SeriesSamples, type SeriesSource } from "@mon/promql";
 import { expandIntervals, maskIntervals } from "@mon/promql/internal-intervals";
 import { expect, it } from "vitest";
-import { evaluateChart } from "../src/charts/chart-task.ts";
+import { evaluateChart } from "../src/charts/evaluate-chart.ts";
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;

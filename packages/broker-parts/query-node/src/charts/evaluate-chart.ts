@@ -1,7 +1,7 @@
 import { Labels, PromqlError, type QueryNotes, type QueryRange } from "@mon/promql";
 import { expandIntervals } from "@mon/promql/internal-intervals";
 import { lookBackMs as defaultLookBackMs } from "@mon/promql/windows";
-import { evaluateToSeries } from "../queries/promql-tasks.ts";
+import { evaluateToSeries } from "../queries/evaluate-promql.ts";
 import { splitRangeQuery } from "../queries/split-query.ts";
 import type { PromqlInput, TaskContext, TaskResult } from "../queries/task.ts";
 import { Peaks, type Statistics } from "./peaks.ts";

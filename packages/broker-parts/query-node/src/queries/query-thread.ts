@@ -5,9 +5,9 @@ import type { StoredSeries } from "../series/host-series-source.ts";
 import { type PackedSeries, packSeries, unpackSeries } from "./packed-series.ts";
 import { PortCalls, prefetched } from "./port-calls.ts";
 import type { WorkerInput } from "./task.ts";
-import { TaskReads } from "./task-reads.ts";
 import type { Evaluated, Task, TaskControl, TaskName, TaskValue } from "./tasks.ts";
 import type { BodyPart, MainCalls, WorkerCalls } from "./worker-protocol.ts";
+import { WorkerReads } from "./worker-reads.ts";
 
 /** A worker that has not ended a cancelled task after this long is terminated, so that it cannot hold segments indefinitely. */
 const cancelMsMax = 30_000;
@@ -31,14 +31,14 @@ export class QueryThread {
   isReady = false;
   readonly #worker: Worker;
   readonly #calls: PortCalls<MainCalls, WorkerCalls>;
-  readonly #tasks = new Map<number, ThreadControl & { readonly reads: TaskReads }>();
+  readonly #tasks = new Map<number, ThreadControl & { readonly reads: WorkerReads }>();
   #lastTaskId = 0;
   #isRetired = false;
 
   /** @param onDeath - called if the worker ends before it is retired */
   constructor(worker: Worker, onDeath: (error: Error) => void) {
     this.#worker = worker;
-    const readsOf = (taskId: number): TaskReads => this.#tasks.get(taskId)!.reads;
+    const readsOf = (taskId: number): WorkerReads => this.#tasks.get(taskId)!.reads;
     this.#calls = new PortCalls<MainCalls, WorkerCalls>(worker, {
       openRead: (read, transfer) => readsOf(read.taskId).open(read, transfer),
       continueRead: ({ taskId, readId }, transfer) => readsOf(taskId).next(readId, transfer),
@@ -103,7 +103,7 @@ export class QueryThread {
     const { signal, meter, samplesMax, workers = [], parts = 1 } = control;
     signal.throwIfAborted();
     const taskId = ++this.#lastTaskId;
-    const reads = new TaskReads(stored, control);
+    const reads = new WorkerReads(stored, control);
     const cancel = (): void => this.#calls.notify("cancel", taskId);
     const end = (): void => {
       signal.removeEventListener("abort", cancel);

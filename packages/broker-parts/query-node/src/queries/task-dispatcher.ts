@@ -9,7 +9,7 @@ import { WorkerPool, type WorkerPoolDeps } from "./worker-pool.ts";
 
 /** How query workers are started. */
 export interface QueryWorkers extends Omit<WorkerPoolDeps, "startWorker"> {
-  /** Starts a thread that runs a `TaskServer`. Unless it is for rules, it should lower its priority. */
+  /** Starts a thread that runs a `WorkerServer`. Unless it is for rules, it should lower its priority. */
   readonly startWorker: (role: "queries" | "rules") => Worker;
 }
 

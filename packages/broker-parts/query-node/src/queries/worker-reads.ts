@@ -7,7 +7,7 @@ import type { TaskControl } from "./tasks.ts";
 import type { Batch, MainCalls, OpenRead } from "./worker-protocol.ts";
 
 /** Serves the reads of a task that runs in a worker. It holds their snapshots until the worker has finished with them, or has died. */
-export class TaskReads {
+export class WorkerReads {
   /** The error of a read. The worker gets only a copy, without its class. */
   failure: unknown;
   readonly #stored: StoredSeries;

@@ -39,7 +39,7 @@ interface RunningTask {
 const partBytes = 128 * 1024;
 
 /** Runs the tasks that arrive at a port. They run concurrently and take turns, so a short one never waits for a long one. */
-export class TaskServer {
+export class WorkerServer {
   readonly #calls: PortCalls<WorkerCalls, MainCalls>;
   readonly #openSnapshot: OpenSnapshot;
   readonly #tasks = new Map<number, RunningTask>();
