@@ -15,7 +15,10 @@ function setUp() {
       written.push(...decodeSamples(bytes).map(({ labels }) => labels[0]!.value));
     return fragments.map(() => stored);
   };
-  const intake = new Intake({ store: { write }, clock, hostExists }, { dedupBytesMax: 0 });
+  const intake = new Intake(
+    { store: { writesColumns: false, write }, clock, hostExists },
+    { dedupBytesMax: 0 },
+  );
   const submit = (instances: readonly string[], hostId = "web-1"): Promise<Outcome> => {
     const samples = instances.map((instance) => ({ name: "up", value: 1, labels: { instance } }));
     return intake.native.submit([{ hostId, timestampMs: clock.now(), samples }], {

@@ -16,7 +16,7 @@ function setUp(rules: Partial<IntakeRules> = {}) {
     return fragments.map(() => stored);
   };
   const routes = { write, laneOf: ({ hostId }: Fragment) => (hostId === "h" ? "other" : "") };
-  const store = { write: (fragments: readonly Fragment[]) => write("", fragments) };
+  const store = { writesColumns: false, write: (fragments: readonly Fragment[]) => write("", fragments) };
   const intake = new Intake(
     { store, routes, clock: new VirtualClock(nowMs) },
     { rules, dedupBytesMax: 16_384 },

@@ -45,6 +45,7 @@ function catalogueStore(catalogue = new Catalogue()) {
   return {
     written,
     catalogue,
+    writesColumns: false,
     dictionaryOf: (hostId: string) => catalogue.host(hostId)?.dictionary,
     write: async (fragments: readonly Fragment[]) =>
       fragments.map((fragment) => {

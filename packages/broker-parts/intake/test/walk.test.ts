@@ -54,7 +54,7 @@ class Walk {
   constructor(random: Random, lingerMs: number) {
     this.#random = random;
     this.#lingerMs = lingerMs;
-    const store = { write: (fragments: readonly Fragment[]) => this.#write(fragments) };
+    const store = { writesColumns: false, write: (fragments: readonly Fragment[]) => this.#write(fragments) };
     this.#intake = new Intake({ store, clock: this.clock }, { ...limits, lingerMs, dedupBytesMax: 64 * 40 });
   }
 

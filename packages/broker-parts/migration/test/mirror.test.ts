@@ -7,7 +7,7 @@ it("writes what was offered, though the sender's Buffer is used again meanwhile"
   const stored = { status: "stored", durability: "memory", copies: 1 } as const;
   const write = vi.fn(async (fragments: readonly Fragment[]) => fragments.map(() => stored));
   const mirror = new Mirror(
-    { write, setMetadata: async () => {} },
+    { writesColumns: false, write, setMetadata: async () => {} },
     { bytesMax: 1_000, notedMax: 1, batchMax: 1 },
   );
   const sample = { name: "up", labels: [], kind: Kind.gauge, flags: 0, value: 1 };
@@ -23,7 +23,7 @@ it("copies columns, and writes all their rows to a target that has none", async 
   const stored = { status: "stored", durability: "memory", copies: 1 } as const;
   const write = vi.fn(async (fragments: readonly Fragment[]) => fragments.map(() => stored));
   const mirror = new Mirror(
-    { write, setMetadata: async () => {} },
+    { writesColumns: false, write, setMetadata: async () => {} },
     { bytesMax: 1_000, notedMax: 1, batchMax: 1 },
   );
   const rows = [1, 2, 3].map((value) => fragmentFromSamples("web-1", value, [{ name: "up", value }]));

@@ -256,7 +256,7 @@ it("retries what the store refuses, and fails when it keeps refusing", async () 
     refusals-- > 0
       ? fragments.map(() => ({ status: "retry", reason: "the disk is full", retryDelayMs: 1 }) as const)
       : fragments.map(() => ({ status: "stored", durability: "fsync", copies: 1 }) as const);
-  const { run } = await setUp({ store: { write } });
+  const { run } = await setUp({ store: { writesColumns: false, write } });
   expect((await run([seriesOf("a", 3)])).stored).toBe(3);
   refusals = Number.POSITIVE_INFINITY;
   await expect(run([seriesOf("a", 3)])).rejects.toThrow("the disk is full");
@@ -274,7 +274,7 @@ it("stops reading while the store is busy, so that a live report waits behind a 
     await gate.promise;
     return fragments.map(() => ({ status: "stored", durability: "fsync", copies: 1 }) as const);
   };
-  const { run, intake } = await setUp({ store: { write } });
+  const { run, intake } = await setUp({ store: { writesColumns: false, write } });
   let read = 0;
   const importing = run(
     (function* () {

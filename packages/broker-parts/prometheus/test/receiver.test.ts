@@ -22,7 +22,10 @@ let server: Server;
 
 beforeAll(async () => {
   const clock = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
-  const current = { write: (fragments: Parameters<MemoryStore["write"]>[0]) => store.write(fragments) };
+  const current = {
+    writesColumns: false,
+    write: (fragments: Parameters<MemoryStore["write"]>[0]) => store.write(fragments),
+  };
   const intake = new Intake({ store: current, clock }, { dedupBytesMax: 0 });
   const route = createRemoteWrite({
     intake: intake.forProtocol({ rules: { nan: "keep", infinite: "keep" } }),

@@ -8,7 +8,7 @@ import {
   fragmentFromSamples,
   Kind,
   MemoryStore,
-  type MetricStore,
+  type CompleteStore,
   noInstance,
   type Sample,
 } from "@mon/store";
@@ -348,7 +348,7 @@ describe("the catalogue", () => {
     const listed = await ask();
     expect(listed[0]!.data).toEqual(["by-host", "by-label", "histogram", "without"]);
 
-    const labelValues: MetricStore["labelValues"] = async (label, selector) => {
+    const labelValues: CompleteStore["labelValues"] = async (label, selector) => {
       const all = (await collect(indexed.series(selector))).flatMap((host) => host.series);
       return [...new Set(all.map((one) => textOf(one, label)))].filter((value) => value !== "");
     };

@@ -71,6 +71,7 @@ class Harness implements AsyncDisposable {
     server.on("request", (request, response) => {
       const call = new ReportCall(request, response, {
         intake: { submit: submit ?? (() => new Promise((resolve) => harness.open.push(resolve))) },
+        scrapeIntake: { submit: () => expect.unreachable() },
         sending: (mayQueue) => ({ mayQueue }),
         admission: new Admission(harness.connection, harness.broker),
         acked: () => harness.acked++,

@@ -30,6 +30,7 @@ class Harness {
     this.broker = new ByteBudget(brokerBytes);
     this.answers = answerReports(this.#counted(), {
       intake: { submit: () => new Promise((resolve) => this.open.push(resolve)) },
+      scrapeIntake: { submit: () => expect.unreachable() },
       sending: (mayQueue) => ({ mayQueue }),
       admission: new Admission(this.connection, this.broker),
       acked: () => this.acked++,
@@ -204,6 +205,7 @@ describe("a report stream", () => {
       })(),
       {
         intake: { submit: async () => stored },
+        scrapeIntake: { submit: () => expect.unreachable() },
         sending: (mayQueue) => ({ mayQueue }),
         admission: new Admission(stream.connection, stream.broker),
         acked: () => {},

@@ -2,7 +2,7 @@ import { buffer } from "node:stream/consumers";
 import type { BackupStorage, WriteOptions } from "@mon/backup-storage";
 import { LevelStore } from "@mon/level-store";
 import { createLogger } from "@mon/runtime";
-import { blockMs, fragmentFromSamples, MemoryStore, type MetricStore } from "@mon/store";
+import { blockMs, fragmentFromSamples, MemoryStore, type CompleteStore } from "@mon/store";
 import { restoreBackup, verifyBackup } from "@mon/store/backup";
 import { readPartList } from "@mon/store/internal-backup";
 import fc from "fast-check";
@@ -43,7 +43,7 @@ class CrashingStorage implements BackupStorage {
   }
 }
 
-async function samplesOf(store: MetricStore): Promise<string[]> {
+async function samplesOf(store: CompleteStore): Promise<string[]> {
   const samples: string[] = [];
   for (const hostId of hostIds)
     for await (const { columns } of store.read({ hostId, startMs: 0, endMs: 2 * startMs }))
@@ -61,7 +61,7 @@ async function setUp(kind = "level") {
   const directory = new BackupDirectory(storage, "b1");
   let nowMs = startMs + 6 * blockMs;
   const logger = createLogger("b1", "silent");
-  const store: MetricStore = stack.use(
+  const store: CompleteStore = stack.use(
     kind === "level" ? new LevelStore({ directory: path, now: () => nowMs, logger }) : new MemoryStore(),
   );
   await store.open();

@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import { Intake } from "@mon/intake";
 import { createLogger, type Logger, systemClock } from "@mon/runtime";
-import { fragmentFromSamples, Kind, MemoryStore, type MetricStore, StoreError } from "@mon/store";
+import { fragmentFromSamples, Kind, MemoryStore, type CompleteStore, StoreError } from "@mon/store";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { type CreatedStore, createStore } from "../src/create-store.ts";
@@ -18,7 +18,7 @@ const toA: Start = { to: "redis://a:1", order: "newest", bytesPerSecondMax: unde
 function migrationsOf(
   dataDir: string,
   url: string | undefined,
-  stores: Record<string, MetricStore> = {},
+  stores: Record<string, CompleteStore> = {},
   idOf: (location: string) => string = () => "",
   writeTo: MigrationsUse["writeTo"] = async () => {},
 ) {

@@ -10,6 +10,7 @@ export interface GatedWrite {
 
 /** A store whose writes end when the test says so. */
 export class GatedStore {
+  readonly writesColumns: boolean = false;
   readonly writes: GatedWrite[] = [];
 
   write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {

@@ -26,7 +26,7 @@ export interface SurveyPeer {
   survey(request: SurveyRequest): Promise<PeerReply<Survey | undefined>>;
 }
 
-export type SurveyedStore = QueryShortcuts & Pick<ReplicaStore, "checksums">;
+export type SurveyedStore = Pick<QueryShortcuts, "targets"> & Pick<ReplicaStore, "checksums">;
 
 /** A survey has to fit into one message. */
 const hostsMax = 100_000;

@@ -8,11 +8,12 @@ import {
   encodeChunk,
   type Fragment,
   type HostRuns,
+  type HostSeries,
   MemoryStore,
   type Partition,
   type ReadRequest,
   type SampleSelector,
-  selectByHost,
+  type SeriesSelector,
   type WriteFate,
 } from "@mon/store";
 import {
@@ -34,6 +35,7 @@ type Pieces = Map<string, { readonly piece: Piece; readonly fragments: readonly 
  * that. Data is packed only on request.
  */
 export class SimStore implements ReplicaStore, MarkedStore {
+  readonly writesColumns: boolean = false;
   readonly #memory: MemoryStore = new MemoryStore();
   readonly #syncMs: () => number;
   readonly #removed: (hostId: string, names: readonly PieceName[]) => void;
@@ -161,8 +163,12 @@ export class SimStore implements ReplicaStore, MarkedStore {
     return this.#memory.read(request);
   }
 
+  series(selector: SeriesSelector): AsyncIterable<HostSeries> {
+    return this.#memory.series(selector);
+  }
+
   select(selector: SampleSelector): AsyncIterable<HostRuns> {
-    return selectByHost(this.#memory, selector);
+    return this.#memory.select(selector);
   }
 
   async targets(): Promise<SeriesTarget[]> {
