@@ -1,7 +1,7 @@
 import { constants, gzipSync, zstdCompressSync } from "node:zlib";
 import { ByteWriter } from "../src/bytes/byte-writer.ts";
 import { writeXor } from "../src/chunk/xor.ts";
-import { encodeChunk, joinChunk, type SeriesColumn } from "../src/index.ts";
+import { encodeChunk, type SeriesColumn } from "../src/index.ts";
 
 /** An encoding to compare chunks with. Its size includes the timestamps and excludes the series names. */
 export interface Rival {
@@ -37,7 +37,7 @@ function chunkBytes(columns: readonly SeriesColumn[], effort: "fast" | "small"):
     ...column,
     series: { ...column.series, name: "", labels: [] },
   }));
-  return joinChunk(encodeChunk(nameless, { effort })).length;
+  return encodeChunk(nameless, { effort }).joined.length;
 }
 
 /** The bits that Gorilla (§4.1.1) needs for one column's timestamps, with milliseconds in place of seconds. */

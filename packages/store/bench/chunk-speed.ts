@@ -5,7 +5,7 @@
 import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { parseArgs } from "node:util";
-import { Chunk, encodeChunk, joinChunk, mergeColumns, type SeriesColumn } from "../src/index.ts";
+import { Chunk, encodeChunk, mergeColumns, type SeriesColumn } from "../src/index.ts";
 import { cut, type RecordedColumn, readRecording } from "./chunk-recording.ts";
 
 const { positionals } = parseArgs({ allowPositionals: true });
@@ -73,8 +73,8 @@ function decode(bytes: Uint8Array): void {
 
 function casesOf(corpus: string, chunks: readonly SeriesColumn[][]): Case[] {
   const samples = chunks.flat().reduce((sum, { values }) => sum + values.length, 0);
-  const fast = chunks.map((chunk) => joinChunk(encodeChunk(chunk)));
-  const small = chunks.map((chunk) => joinChunk(encodeChunk(chunk, { effort: "small" })));
+  const fast = chunks.map((chunk) => encodeChunk(chunk).joined);
+  const small = chunks.map((chunk) => encodeChunk(chunk, { effort: "small" }).joined);
   const json = chunks.map(toJson);
   const halves = chunks.flat().map((column) => {
     const half = column.values.length >> 1;

@@ -12,11 +12,9 @@ export {
   type EncodeChunkOptions,
   type EncodedChunk,
   encodeChunk,
-  joinChunk,
 } from "./chunk/encode-chunk.ts";
 export { type ChunkVersion, newestChunkVersion } from "./chunk/format.ts";
 export { type MergedColumn, mergeColumns } from "./chunk/merge-columns.ts";
-export type { ColumnSummary } from "./chunk/summary.ts";
 export { StoreError, type StoreErrorCode } from "./errors.ts";
 export { blockMs, blockStart } from "./fragment/block.ts";
 export { FoldedSum } from "./fragment/folded-sum.ts";

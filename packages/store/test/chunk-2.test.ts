@@ -19,6 +19,5 @@ it("reads a chunk of version 2 as it was written", () => {
   const fixture = readFileSync(new URL("fixtures/chunk-2.bin", import.meta.url));
   const chunk = Chunk.parse(fixture);
   expect([...chunk.columns()]).toEqual(columns);
-  expect(chunk.summaryOf(0)).toMatchObject({ count: 40, first: 0, last: 210.25, min: 0, max: 243.75 });
   expect(encodeChunk(columns, { version: 2 }).joined).toEqual(new Uint8Array(fixture));
 });

@@ -2,15 +2,7 @@ import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
-import {
-  Chunk,
-  type EncodedChunk,
-  encodeChunk,
-  joinChunk,
-  Kind,
-  type SeriesColumn,
-  StoreError,
-} from "../src/index.ts";
+import { Chunk, type EncodedChunk, encodeChunk, Kind, type SeriesColumn, StoreError } from "../src/index.ts";
 import { arbitraryColumns, Random, shapes, valuesOfBits } from "./support/arbitrary-columns.ts";
 import { arbitraryEdits } from "./support/arbitrary-samples.ts";
 import { check } from "./support/check.ts";
@@ -57,7 +49,7 @@ const cases = lengths.flatMap((length) =>
   (["fast", "small"] as const).map((effort) => ({
     length,
     effort,
-    bytes: joinChunk(chunkOf(length, effort)),
+    bytes: chunkOf(length, effort).joined,
   })),
 );
 
@@ -125,7 +117,7 @@ describe("a damaged chunk is named and never read as data", () => {
     }
     const gone = Chunk.of(one.header, () => new Uint8Array(0));
     expect(codeOf(() => gone.column(apart[0]!))).toBe("STORE_CHUNK_INVALID");
-    expect(codeOf(() => Chunk.of(joinChunk(one), () => one.header))).toBe("STORE_CHUNK_INVALID");
+    expect(codeOf(() => Chunk.of(one.joined, () => one.header))).toBe("STORE_CHUNK_INVALID");
   });
 
   it("of a newer version, by that name", () => {

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { encodeChunk, joinChunk } from "../src/index.ts";
+import { encodeChunk } from "../src/index.ts";
 import {
   columnOfGolden,
   columnsOf,
@@ -21,7 +21,7 @@ describe("the published chunks", () => {
 
   it.each(fixture)("are written with these bytes and this id: $title", ({ columns, fast, id }) => {
     const encoded = encodeChunk(columns.map(columnOfGolden));
-    expect(Buffer.from(joinChunk(encoded)).toString("hex")).toBe(fast);
+    expect(Buffer.from(encoded.joined).toString("hex")).toBe(fast);
     expect(idOf(encoded)).toBe(id);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { readRecording } from "../bench/chunk-recording.ts";
-import { Chunk, encodeChunk, joinChunk, type SeriesColumn } from "../src/index.ts";
+import { Chunk, encodeChunk, type SeriesColumn } from "../src/index.ts";
 
 const { columns } = readRecording();
 const samples = columns.reduce((sum, { values }) => sum + values.length, 0);
@@ -22,7 +22,7 @@ describe("readings of a real machine", () => {
   ] as const)(
     "come back to the bit from a chunk of effort %s, of at most %f bytes a sample",
     (effort, most) => {
-      const bytes = joinChunk(encodeChunk(columns, { effort }));
+      const bytes = encodeChunk(columns, { effort }).joined;
       expect(bytes.length / samples).toBeLessThan(most);
       const chunk = Chunk.parse(bytes);
       for (const [index, column] of columns.entries()) {

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
-import { Chunk, encodeChunk, joinChunk, Kind, type Series, type SeriesColumn } from "../src/index.ts";
+import { Chunk, encodeChunk, Kind, type Series, type SeriesColumn } from "../src/index.ts";
 import { arbitraryColumns, bitsOfValues, Random, shapes, valuesOfBits } from "./support/arbitrary-columns.ts";
 import { edgeBits } from "./support/arbitrary-samples.ts";
 import { check } from "./support/check.ts";
@@ -30,7 +30,7 @@ describe("a chunk", () => {
     it("gives back every bit, instant and mark of any columns, as a naive codec does", () => {
       check(
         fc.property(arbitraryColumns, (columns) => {
-          const chunk = Chunk.parse(joinChunk(encodeChunk(columns, { effort })));
+          const chunk = Chunk.parse(encodeChunk(columns, { effort }).joined);
           const read = columns.map((_, index) => naiveColumn(chunk.column(index)));
           expect(read).toEqual(columns.map(naiveColumn));
           expect(chunk.samples).toBe(columns.reduce((sum, { values }) => sum + values.length, 0));
@@ -44,7 +44,7 @@ describe("a chunk", () => {
     it("reads a range as a naive codec does that reads everything", () => {
       check(
         fc.property(arbitraryColumns, fc.nat(), fc.nat(), fc.nat(2), (columns, a, b, shift) => {
-          const chunk = Chunk.parse(joinChunk(encodeChunk(columns, { effort })));
+          const chunk = Chunk.parse(encodeChunk(columns, { effort }).joined);
           for (const [index, column] of columns.entries()) {
             const { timestampsMs } = column;
             const range = {
@@ -61,7 +61,7 @@ describe("a chunk", () => {
     it.each(Object.keys(shapes))("keeps columns of any length that are %s", (shape) => {
       for (let length = 1; length < 80; length += length < 8 ? 1 : 9) {
         const column = shaped(shape, length, length);
-        const chunk = Chunk.parse(joinChunk(encodeChunk([column], { effort })));
+        const chunk = Chunk.parse(encodeChunk([column], { effort }).joined);
         expect(bitsOfValues(chunk.column(0).values)).toEqual(bitsOfValues(column.values));
       }
     });
@@ -72,7 +72,7 @@ describe("a chunk", () => {
         columnOf(`among_${i}`, [0x4059000000000000n, bits, 0x4059400000000000n, bits]),
         columnOf(`mix_${i}`, [...edgeBits.slice(i), ...edgeBits.slice(0, i)]),
       ]);
-      const chunk = Chunk.parse(joinChunk(encodeChunk(columns, { effort })));
+      const chunk = Chunk.parse(encodeChunk(columns, { effort }).joined);
       expect(columns.map((_, i) => naiveColumn(chunk.column(i)))).toEqual(columns.map(naiveColumn));
     });
 
@@ -103,9 +103,9 @@ describe("a chunk", () => {
       padded.timestampsMs.set(column.timestampsMs);
       padded.values.set(column.values);
       const encoded = encodeChunk([padded], { effort });
-      const bytes = joinChunk(encoded);
+      const bytes = encoded.joined;
       expect(encoded.joined).toEqual(bytes);
-      expect(bytes).toEqual(joinChunk(encodeChunk([column], { effort })));
+      expect(bytes).toEqual(encodeChunk([column], { effort }).joined);
       const shifted = new Uint8Array(bytes.length + 3);
       shifted.set(bytes, 3);
       expect(naiveColumn(Chunk.parse(shifted.subarray(3)).column(0))).toBe(naiveColumn(column));
@@ -138,13 +138,13 @@ describe("a chunk", () => {
     const lists = variants.flatMap((one) => [[base, base], [base, one], [one, base], [one], [base]]);
     for (const list of lists) {
       const columns = list.map((series) => ({ ...shaped("counter", 3), series }));
-      expect(Chunk.parse(joinChunk(encodeChunk(columns))).series).toEqual(list);
+      expect(Chunk.parse(encodeChunk(columns).joined).series).toEqual(list);
     }
   });
 
   it("does not remember bytes that are used for something else afterwards", () => {
     const named = (name: string): Uint8Array =>
-      joinChunk(encodeChunk([{ ...shaped("counter", 3), series: { name, labels: [], kind: Kind.gauge } }]));
+      encodeChunk([{ ...shaped("counter", 3), series: { name, labels: [], kind: Kind.gauge } }]).joined;
     const buffer = Buffer.from(named("a"));
     expect(Chunk.parse(buffer).series[0]?.name).toBe("a");
     buffer.set(named("b"));
@@ -154,7 +154,7 @@ describe("a chunk", () => {
   it("has the first eight bytes of the SHA-256 of all of it for an id (R3)", () => {
     for (const length of [3, 500]) {
       const encoded = encodeChunk([shaped("counter", length), shaped("noise", length)]);
-      const digest = createHash("sha256").update(joinChunk(encoded)).digest();
+      const digest = createHash("sha256").update(encoded.joined).digest();
       expect([encoded.idHigh, encoded.idLow]).toEqual([digest.readUInt32BE(0), digest.readUInt32BE(4)]);
     }
   });
@@ -170,8 +170,8 @@ describe("a chunk", () => {
         flags: new Uint32Array(500),
       }),
     );
-    const one = joinChunk(encodeChunk(columns.slice(0, 1))).length;
-    expect(joinChunk(encodeChunk(columns)).length - one).toBeLessThan(39 * 12);
+    const one = encodeChunk(columns.slice(0, 1)).joined.length;
+    expect(encodeChunk(columns).joined.length - one).toBeLessThan(39 * 12);
   });
 
   it("takes instants that are part of others as runs of them", () => {
@@ -183,9 +183,9 @@ describe("a chunk", () => {
       flags: new Uint32Array(to - from),
     });
     const columns = [column(100, 500), column(0, 500), column(3, 499)];
-    const grown = joinChunk(encodeChunk(columns)).length - joinChunk(encodeChunk(columns.slice(1, 2))).length;
+    const grown = encodeChunk(columns).joined.length - encodeChunk(columns.slice(1, 2)).joined.length;
     expect(grown).toBeLessThan(40);
-    const chunk = Chunk.parse(joinChunk(encodeChunk(columns)));
+    const chunk = Chunk.parse(encodeChunk(columns).joined);
     expect(columns.map((_, i) => naiveColumn(chunk.column(i)))).toEqual(columns.map(naiveColumn));
   });
 
@@ -198,7 +198,7 @@ describe("a chunk", () => {
     });
     const size = (make: (i: number) => number[]): number => {
       const sizes = [10, 20].map(
-        (n) => joinChunk(encodeChunk(Array.from({ length: n }, (_, i) => column(i, make(i))))).length,
+        (n) => encodeChunk(Array.from({ length: n }, (_, i) => column(i, make(i)))).joined.length,
       );
       return (sizes[1]! - sizes[0]!) / 10;
     };
@@ -237,13 +237,13 @@ describe("a chunk", () => {
   });
 
   it("has no columns beyond its own", () => {
-    const chunk = Chunk.parse(joinChunk(encodeChunk([shaped("zero", 3)])));
+    const chunk = Chunk.parse(encodeChunk([shaped("zero", 3)]).joined);
     expect(() => chunk.column(1)).toThrow(RangeError);
     expect(() => chunk.isApart(-1)).toThrow(RangeError);
   });
 
   it("gives nothing for a range that it has nothing in", () => {
-    const chunk = Chunk.parse(joinChunk(encodeChunk([shaped("noise", 100)])));
+    const chunk = Chunk.parse(encodeChunk([shaped("noise", 100)]).joined);
     for (const range of [
       { startMs: 0, endMs: startMs - 1 },
       { startMs: startMs + 1, endMs: startMs + 999 },

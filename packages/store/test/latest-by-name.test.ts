@@ -4,7 +4,7 @@ import { Catalogue } from "../src/catalogue/catalogue.ts";
 import type { HostState } from "../src/catalogue/host-state.ts";
 import { isKeyBefore } from "../src/catalogue/key-order.ts";
 import { SeriesFilter } from "../src/catalogue/series-filter.ts";
-import { atOnce, StepBudget } from "../src/catalogue/turns.ts";
+import { inTurns, StepBudget } from "../src/catalogue/turns.ts";
 import { compileMatchers, fragmentFromSamples, seriesKey } from "../src/index.ts";
 
 /** Creates a host whose metrics have these numbers of series, each written in descending order of pods. */
@@ -19,12 +19,12 @@ function hostWith(metrics: Record<string, number>): HostState {
   return catalogue.host("h")!;
 }
 
-it.each([100, 1_100])("examines only the %i series of the metric that is asked for", (count) => {
+it.each([100, 1_100])("examines only the %i series of the metric that is asked for", async (count) => {
   const host = hostWith({ before: 5_000, wanted: count, later: 5_000 });
   const filter = SeriesFilter.of(compileMatchers([{ label: "__name__", type: "=", value: "wanted" }]));
   const visits = vi.spyOn(host.dictionary!, "visitSlot");
   const sorts = [vi.spyOn(host.series, "numbers"), vi.spyOn(host.series, "numbersInTurns")];
-  const { samples } = atOnce(host.latestInTurns(new StepBudget(), filter));
+  const { samples } = await inTurns(host.latestInTurns(new StepBudget(), filter), async () => {});
   expect(visits).toHaveBeenCalledTimes(count);
   for (const sort of sorts) expect(sort).not.toHaveBeenCalled();
   expect(samples).toEqual(host.latest().samples.filter(({ name }) => name === "wanted"));

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
-import { atOnce, StepBudget } from "../src/catalogue/turns.ts";
+import { inTurns, StepBudget } from "../src/catalogue/turns.ts";
 import { Catalogue, listMetrics, selectSeries } from "../src/driver.ts";
 import {
   type Fragment,
@@ -305,7 +305,7 @@ describe("the index of series", () => {
     vi.restoreAllMocks();
   });
 
-  it("runs an expression for each value of a label at most, however many series there are", () => {
+  it("runs an expression for each value of a label at most, however many series there are", async () => {
     const catalogue = new Catalogue();
     for (let host = 0; host < 50; host++) {
       const samples = Array.from(
@@ -330,7 +330,9 @@ describe("the index of series", () => {
       lastCost: 1,
       test,
     };
-    expect(atOnce(catalogue.table.select([condition], new StepBudget()))).toHaveLength(20);
+    expect(await inTurns(catalogue.table.select([condition], new StepBudget()), async () => {})).toHaveLength(
+      20,
+    );
     // Each of the three values, and the empty one for series without the label.
     expect(test.mock.calls.length).toBeLessThanOrEqual(6);
   });

@@ -1,10 +1,10 @@
+import type { Clock } from "@mon/base";
 import type { Authority } from "@mon/certificates";
 import type { PeerTls } from "@mon/cluster-node";
 import type { ClusterMember } from "@mon/cluster-node/internal";
 import type { BrokerConfig } from "@mon/config";
 import type { LocalConfig } from "@mon/config-node";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
-import type { Clock } from "@mon/intake";
 import type { AuditLog, BrokerIdentity } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { Page, TlsFiles } from "@mon/server";

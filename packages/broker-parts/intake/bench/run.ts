@@ -2,9 +2,10 @@ import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { parseArgs } from "node:util";
 import { fromBinary } from "@bufbuild/protobuf";
+import type { Clock } from "@mon/base";
 import { ReportSchema } from "@mon/proto";
 import type { WriteFate } from "@mon/store";
-import { BatchReader, type Clock, defaultRules, Intake } from "../src/index.ts";
+import { BatchReader, defaultRules, Intake } from "../src/index.ts";
 import { createReports } from "./reports.ts";
 
 const { positionals } = parseArgs({ allowPositionals: true });
@@ -32,7 +33,10 @@ const forgetful = new BatchReader(defaultRules, 0);
 const stored: WriteFate = { status: "stored", durability: "memory", copies: 1 };
 /** A frozen clock, whose timers never fire. */
 const clock: Clock = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
-const store = { write: async (fragments: readonly unknown[]) => fragments.map(() => stored) };
+const store = {
+  writesColumns: false,
+  write: async (fragments: readonly unknown[]) => fragments.map(() => stored),
+};
 const intake = new Intake({ store, clock });
 let passes = 0;
 

@@ -5,7 +5,6 @@
  * @packageDocumentation
  */
 
-export { type Clock, monotonicNow, type Timer } from "@mon/base";
 export { BatchReader, type ReadBatch } from "./batch.ts";
 export {
   Batcher,

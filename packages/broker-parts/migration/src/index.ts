@@ -4,7 +4,6 @@
  *
  * @packageDocumentation
  */
-export type { Clock, Timer } from "@mon/base";
 export { MigrationError, type MigrationErrorCode } from "./errors.ts";
 export { Migration, type MigrationDeps, type MigrationOptions } from "./migration.ts";
 export { type MigrationProgress, restingProgress } from "./progress.ts";

@@ -59,7 +59,7 @@ export class Migration {
   readonly #meter: ProgressMeter;
   readonly #end = new AbortController();
   #record: MigrationRecord;
-  #limiter: TokenBucket | undefined;
+  readonly #limiter: TokenBucket | undefined;
   #running: Promise<void> | undefined;
 
   /** @param record - the initial record of a new migration, or the saved record of one to resume */
@@ -81,12 +81,6 @@ export class Migration {
   get progress(): MigrationProgress {
     const backlogBytes = this.#deps.store.mirror?.backlogBytes ?? 0;
     return { ...this.#meter.progress(monotonicNow(this.#deps.clock)), record: this.#record, backlogBytes };
-  }
-
-  /** Changes the copy rate limit. Undefined means unlimited. */
-  async setRate(bytesPerSecondMax: number | undefined): Promise<void> {
-    this.#limiter = limiterOf(bytesPerSecondMax, this.#deps.clock);
-    await this.#save({ bytesPerSecondMax });
   }
 
   /**

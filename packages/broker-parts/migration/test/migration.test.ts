@@ -1,3 +1,4 @@
+import type { Clock } from "@mon/base";
 import {
   blockMs,
   blockStart,
@@ -5,11 +6,11 @@ import {
   fragmentFromSamples,
   Kind,
   MemoryStore,
-  type MetricStore,
+  type CompleteStore,
   StoreError,
 } from "@mon/store";
 import { expect, it } from "vitest";
-import { type Clock, Migration, type MigrationRecord, SwitchableStore } from "../src/index.ts";
+import { Migration, type MigrationRecord, SwitchableStore } from "../src/index.ts";
 
 const retentionMs = 7 * 86_400_000;
 const clock: Clock = {
@@ -43,10 +44,10 @@ it("does not stop at what the target has let expire, whose clock is a few second
   await inner.open();
   const expired = async (): Promise<void> => void (await inner.trim(clock.now() + 5_000 - retentionMs));
   // Like Redis, this target expires data by its own clock.
-  const target: MetricStore = new Proxy<MetricStore>(inner, {
+  const target: CompleteStore = new Proxy<CompleteStore>(inner, {
     get(store, name) {
       if (name === "importPartition")
-        return async (...args: Parameters<MetricStore["importPartition"]>) => {
+        return async (...args: Parameters<CompleteStore["importPartition"]>) => {
           const receipt = await store.importPartition(...args);
           await expired();
           return receipt;
@@ -146,7 +147,7 @@ it("has not noted a switch that did not take place", async () => {
 
 it("copies again what the target loses after it was verified, and ends that loss", async () => {
   await using store = new SwitchableStore(new MemoryStore(), clock);
-  const target: MetricStore = new MemoryStore();
+  const target: CompleteStore = new MemoryStore();
   await Promise.all([store.open(), target.open()]);
   await store.write([fragmentOf("web-1", clock.now())]);
   const ended: string[] = [];
@@ -163,7 +164,7 @@ it("copies again what the target loses after it was verified, and ends that loss
 
 it("reports a partition that the source cannot read in full", async () => {
   class DamagedStore extends MemoryStore {
-    override async *exportPartition(...args: Parameters<MetricStore["exportPartition"]>) {
+    override async *exportPartition(...args: Parameters<CompleteStore["exportPartition"]>) {
       yield* super.exportPartition(...args);
       throw new StoreError("STORE_CORRUPT", "a bad chunk");
     }

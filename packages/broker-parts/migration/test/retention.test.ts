@@ -1,6 +1,7 @@
+import type { Clock } from "@mon/base";
 import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
-import { type Clock, Migration, SwitchableStore } from "../src/index.ts";
+import { Migration, SwitchableStore } from "../src/index.ts";
 
 const dayMs = 86_400_000;
 const nowMs = 1_700_000_000_000;

@@ -1,5 +1,5 @@
 /**
- * Range and latest queries over any store that can list and read series, with steps, look-back, aggregation and counter rates as
+ * Range and latest queries over any store that can list and select series, with steps, look-back, aggregation and counter rates as
  * in Prometheus. The package uses no clock and does no I/O of its own.
  *
  * @packageDocumentation

@@ -4,13 +4,6 @@
  * @packageDocumentation
  */
 
-export {
-  type KnownResult,
-  openRuleSeries,
-  openSeries,
-  ResultCache,
-  type StoredSeries,
-} from "@mon/query-node";
 export { createChangeService } from "./changes/change-service.ts";
 export { createDeleteService, deleteRoutes } from "./delete/delete-api.ts";
 export type { DeleteDeps } from "./delete/delete-deps.ts";

@@ -81,8 +81,7 @@ export interface QueueStats {
 
 export interface ReportQueueDeps {
   readonly servers: Servers;
-  /** Without the keys that the released interface lacks. */
-  readonly keys: Omit<KeySpace, "removals">;
+  readonly keys: KeySpace;
   /** A unique name for this consumer, which must never be reused. */
   readonly consumer: string;
   /** The store's conditions for a write. */

@@ -30,14 +30,6 @@ export class StepBudget {
   }
 }
 
-/** Runs a computation to its end without pausing. */
-export function atOnce<T>(work: InTurns<T>): T {
-  for (;;) {
-    const { done, value } = work.next();
-    if (done === true) return value;
-  }
-}
-
 /** Runs a computation, and awaits `breathe` at each pause. */
 export async function inTurns<T>(work: InTurns<T>, breathe: () => Promise<void>): Promise<T> {
   for (;;) {

@@ -6,9 +6,8 @@ import type { TimeRange } from "../sample/time-range.ts";
 import { firstFrom } from "../sample/time-range.ts";
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { headerBytesMax, headerFlag, inlineBytesMax, newestChunkVersion } from "./format.ts";
-import { readColumn, readValuesInto } from "./read-column.ts";
-import { readSeriesList, visitSeriesList } from "./series-list.ts";
-import { type ColumnSummary, readSummary } from "./summary.ts";
+import { readColumn } from "./read-column.ts";
+import { readSeriesList } from "./series-list.ts";
 import { countDistinct } from "./time-sets.ts";
 import { WrittenTimeSets } from "./written-time-sets.ts";
 
@@ -20,8 +19,6 @@ interface ColumnEntry {
   readonly inlineAt: number;
   /** The CRC-32 of a column that is stored outside the header. */
   readonly checksum: number;
-  /** The offset of the column's summary in the body, after its size byte; -1 if it has none. */
-  readonly summaryAt: number;
 }
 
 /**
@@ -119,11 +116,6 @@ export class Chunk {
     return this.#series ?? this.#readSeries();
   }
 
-  /** Calls back with each of {@link series} and keeps none: a list may have a million. @throws as {@link series} does */
-  visitSeries(visit: (series: Series, index: number) => void): void {
-    visitSeriesList(this.seriesBytes, this.#entries.length, visit);
-  }
-
   #readSeries(): readonly Series[] {
     this.#series = readSeriesList(this.seriesBytes, this.#entries.length);
     return this.#series;
@@ -159,41 +151,10 @@ export class Chunk {
     return { series: this.series[index]!, timestampsMs: instants.slice(from, to), values, flags };
   }
 
-  /**
-   * As {@link column}, without flags, and into the caller's memory.
-   *
-   * @param reserve - returns an array for this many values; it is not called if there are none
-   * @returns the timestamps, which must not be modified because several series may share them
-   * @throws {StoreError} as {@link column} does
-   */
-  readInto(index: number, range: TimeRange, reserve: (length: number) => Float64Array): Float64Array {
-    const entry = this.#entry(index);
-    const instants = this.#timeSets.get(entry.setIndex);
-    const from = firstFrom(instants, range.startMs);
-    const to = Math.max(from, firstFrom(instants, range.endMs + 1));
-    if (to > from) readValuesInto(this.#reader(entry, index), instants.length, from, reserve(to - from));
-    return to - from === instants.length ? instants : instants.subarray(from, to);
-  }
-
   /** The size and the timestamps of a column, from the header. The array is shared, and must not be changed. */
   outlineOf(index: number): { readonly bytes: number; readonly timestampsMs: Float64Array } {
     const { size, setIndex } = this.#entry(index);
     return { bytes: size, timestampsMs: this.#timeSets.get(setIndex) };
-  }
-
-  /** Whether the header has a summary of a column. */
-  hasSummary(index: number): boolean {
-    return this.#entry(index).summaryAt >= 0;
-  }
-
-  /** The summary of a column that has one; the column is not read. @throws {StoreError} STORE_CHUNK_INVALID */
-  summaryOf(index: number): ColumnSummary {
-    const { summaryAt, setIndex } = this.#entry(index);
-    const count = this.#timeSets.lengthOf(setIndex);
-    if (summaryAt < 0 || count <= 2) throw chunkInvalid(`column ${index} has no summary`);
-    const instants = this.#timeSets.count === 1 ? [this.startMs, this.endMs] : this.#timeSets.get(setIndex);
-    const reader = new ByteReader(this.#body, summaryAt, summaryAt + this.#body[summaryAt - 1]!);
-    return { ...readSummary(reader), count, firstMs: instants[0]!, lastMs: instants.at(-1)! };
   }
 
   /** All columns, whole, one after another. @throws {StoreError} as {@link column} does */
@@ -287,13 +248,13 @@ function readEntries(
       throw chunkInvalid(`expected the index of a timestamp set below ${setCount}, got ${setIndex}`);
     const size = reader.varint();
     if (size <= inlineBytesMax) {
-      entries.push({ setIndex, size, inlineAt: reader.skip(size), checksum: 0, summaryAt: -1 });
+      entries.push({ setIndex, size, inlineAt: reader.skip(size), checksum: 0 });
       continue;
     }
     const checksum = reader.word();
     const summaryBytes = hasSummaries ? reader.byte() : 0;
-    const summaryAt = summaryBytes === 0 ? -1 : reader.skip(summaryBytes);
-    entries.push({ setIndex, size, inlineAt: -1, checksum, summaryAt });
+    reader.skip(summaryBytes);
+    entries.push({ setIndex, size, inlineAt: -1, checksum });
   }
   return entries;
 }

@@ -175,18 +175,3 @@ function sealHeader(isNegative: boolean, effort: Effort, version: ChunkVersion):
   head.clear();
   return sealed;
 }
-
-/** Concatenates a chunk's parts, like {@link EncodedChunk.joined}. If all columns are inline, it returns the header itself. */
-export function joinChunk({ header, columns }: Pick<EncodedChunk, "header" | "columns">): Uint8Array {
-  let length = header.length;
-  for (const part of columns) length += part.length;
-  if (length === header.length) return header;
-  const joined = new Uint8Array(length);
-  joined.set(header);
-  let position = header.length;
-  for (const part of columns) {
-    joined.set(part, position);
-    position += part.length;
-  }
-  return joined;
-}

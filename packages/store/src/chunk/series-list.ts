@@ -158,19 +158,14 @@ let lastRead: { readonly bytes: Uint8Array; readonly list: readonly Series[] } =
  */
 export function readSeriesList(bytes: Uint8Array, count: number): readonly Series[] {
   if (lastRead.list.length === count && Buffer.compare(bytes, lastRead.bytes) === 0) return lastRead.list;
-  const list: Series[] = [];
-  visitSeriesList(bytes, count, (series) => list.push(series));
+  const list = decodeSeriesList(bytes, count);
   // A copy: the owner of the bytes may use them for something else. (A Buffer's `slice` would not copy.)
   if (bytes.length <= keptBytesMax) lastRead = { bytes: new Uint8Array(bytes), list };
   return list;
 }
 
-/** Reads what {@link writeSeriesList} wrote, and keeps none of it. @throws {StoreError} STORE_CHUNK_INVALID */
-export function visitSeriesList(
-  bytes: Uint8Array,
-  count: number,
-  visit: (series: Series, index: number) => void,
-): void {
+function decodeSeriesList(bytes: Uint8Array, count: number): Series[] {
+  const list: Series[] = [];
   const reader = new ByteReader(bytes);
   const texts = new TextReader(reader);
   for (let i = 0; i < count; i++) {
@@ -185,7 +180,8 @@ export function visitSeriesList(
     for (let j = 0; j < labelCount; j++) {
       labels.push({ name: texts.read(role.labelName), value: texts.read(role.labelValue) });
     }
-    visit({ name, labels, kind: kind as Kind }, i);
+    list.push({ name, labels, kind: kind as Kind });
   }
   reader.assertEnd();
+  return list;
 }

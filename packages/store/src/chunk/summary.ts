@@ -1,6 +1,4 @@
 import type { ByteWriter } from "../bytes/byte-writer.ts";
-import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
-import { readValuesInto } from "./read-column.ts";
 import { writeColumn } from "./write-column.ts";
 
 /** The aggregates of finite values that window functions need. */
@@ -12,14 +10,6 @@ export interface Summary {
   readonly sum: number;
   /** The rounding error of the sum, to be added to it. */
   readonly rounding: number;
-}
-
-/** The summary of a column. */
-export interface ColumnSummary extends Summary {
-  /** More than 2. */
-  readonly count: number;
-  readonly firstMs: number;
-  readonly lastMs: number;
 }
 
 /** Summarizes the values in [`start`, `end`). Returns undefined if one of them, or their sum, is not finite. */
@@ -57,13 +47,4 @@ export function writeSummary(out: ByteWriter, values: Float64Array): void {
   ends.set([summary.min, summary.first, summary.last, summary.max]);
   writeColumn(out, ends, undefined, "fast");
   out.bytes[start] = out.length - start - 1;
-}
-
-/** @param reader - reads a summary and nothing else. @throws {StoreError} STORE_CHUNK_INVALID */
-export function readSummary(reader: ByteReader): Summary {
-  for (let i = 0; i < sumBytes; i++) sums.setUint8(i, reader.byte());
-  readValuesInto(reader, ends.length, 0, ends);
-  const [min, first, last, max] = [ends[0]!, ends[1]!, ends[2]!, ends[3]!];
-  if (!(min <= max)) throw chunkInvalid(`a summary has the least value ${min} and the greatest ${max}`);
-  return { first, last, min, max, sum: sums.getFloat64(0, true), rounding: sums.getFloat32(8, true) };
 }

@@ -1,4 +1,4 @@
-import { Chunk, encodeChunk, joinChunk, Kind, type SeriesColumn } from "../../src/index.ts";
+import { Chunk, encodeChunk, Kind, type SeriesColumn } from "../../src/index.ts";
 import { bitsOfNumber, bitsOfValues, Random, shapes, valuesOfBits } from "./arbitrary-columns.ts";
 import { edgeBits } from "./arbitrary-samples.ts";
 
@@ -134,9 +134,9 @@ export function makeGoldenChunks(): GoldenChunk[] {
     return {
       title,
       columns,
-      fast: Buffer.from(joinChunk(fast)).toString("hex"),
+      fast: Buffer.from(fast.joined).toString("hex"),
       id: idOf(fast),
-      small: Buffer.from(joinChunk(encodeChunk(given, { effort: "small" }))).toString("hex"),
+      small: Buffer.from(encodeChunk(given, { effort: "small" }).joined).toString("hex"),
     };
   });
 }

@@ -1,3 +1,4 @@
+import type { Clock } from "@mon/base";
 import { setImmediate as turn } from "node:timers/promises";
 import {
   blockMs,
@@ -5,12 +6,11 @@ import {
   fragmentFromSamples,
   Kind,
   MemoryStore,
-  type MetricStore,
+  type CompleteStore,
   StoreError,
   type WriteFate,
 } from "@mon/store";
 import {
-  type Clock,
   Migration,
   MigrationError,
   type MigrationJournal,
@@ -136,7 +136,7 @@ export class SimulatedMigration {
     return fragmentFromSamples(hostId, timestampMs, samples);
   }
 
-  async write(store: Pick<MetricStore, "write">): Promise<void> {
+  async write(store: Pick<CompleteStore, "write">): Promise<void> {
     const fragments = Array.from({ length: 1 + Math.floor(this.#random() * 3) }, () => this.fragment());
     for (const fragment of fragments) this.written.set(keyOf(fragment), fragment);
     const fates = await store.write(fragments);
@@ -144,7 +144,7 @@ export class SimulatedMigration {
       if (fates[i]!.status === "stored") this.acknowledged.set(keyOf(fragment), fragment);
   }
 
-  async describe(store: Pick<MetricStore, "setMetadata">): Promise<void> {
+  async describe(store: Pick<CompleteStore, "setMetadata">): Promise<void> {
     const hostId = hosts[Math.floor(this.#random() * hosts.length)]!;
     const value = String(this.#count++);
     try {
@@ -216,7 +216,7 @@ export class SimulatedMigration {
   }
 
   /** A store as a process reaches it. */
-  #through(process: Process, inner: MemoryStore, failures: number): MetricStore {
+  #through(process: Process, inner: MemoryStore, failures: number): CompleteStore {
     const random = this.#random;
     let refusals = 0;
     const refused = (): boolean => random() < failures && refusals++ < refusalsMax;

@@ -73,7 +73,7 @@ function groupsOf({ intervalMsByInstance, intervalMsMax, width }: Sampling): Hos
   // The largest group is selected by excluding the others.
   const largest = groups.reduce((a, b) => (b.instances.length > a.instances.length ? b : a));
   const others = patternOf(groups.flatMap((group) => (group === largest ? [] : group.instances)));
-  // Members of earlier releases would refuse a longer list.
+  // A matcher with a longer list would be invalid.
   if (others.length > matcherLimits.valueLength) return [];
   return groups.map((group): HostGroup => {
     const { intervalMs, instances } = group;

@@ -29,7 +29,6 @@ export class Telemetry {
   readonly callErrors: Map<string, number> = new Map<string, number>();
   /** 99th percentile of the event loop's delay over the past minute, in milliseconds. */
   eventLoopDelayP99Ms = 0;
-  /** It is not part of the API. */
   readonly loopDelay: LoopDelay = new LoopDelay(
     backgroundTimers,
     () => performance.now(),
