@@ -2,14 +2,15 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { StoreScope } from "@mon/cluster";
 import { IdentityFile, readPeerTls } from "@mon/cluster-node";
-import { ClusterNode, type ClusterNodeDeps } from "@mon/cluster-node/member";
+import { ClusterMember } from "@mon/cluster-node/internal";
+import type { ClusterMemberDeps } from "@mon/cluster-node/member";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import type { AuditEntry } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { TestAuthority } from "./certificate.ts";
 import { TempDirectory } from "./temp-directory.ts";
 
-type MemberParts = Parameters<ClusterNode["start"]>[0];
+type MemberParts = Parameters<ClusterMember["start"]>[0];
 
 /** How a member of a {@link TestCluster} is made. */
 export interface TestMemberOptions {
@@ -23,18 +24,18 @@ export interface TestMemberOptions {
   /** The software version. The default is that of the first release. */
   readonly version?: string;
   /** The replicated state machines other than the cluster's own. The default is all of them. */
-  readonly parts?: ClusterNodeDeps["parts"];
+  readonly parts?: ClusterMemberDeps["parts"];
   /** Creates the handler for reports that other members forward. Without it, the member responds as if it were full. */
-  readonly take?: (node: ClusterNode) => MemberParts["take"];
+  readonly take?: (node: ClusterMember) => MemberParts["take"];
   /** Creates the handler that stores copies for other members. It is absent for a member without its own store. */
-  readonly replicas?: (node: ClusterNode) => MemberParts["replicas"];
+  readonly replicas?: (node: ClusterMember) => MemberParts["replicas"];
 }
 
 const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, fatal() {} };
 
 /** Members of a cluster in this process: real sockets, real disks, no stores. */
 export class TestCluster implements AsyncDisposable {
-  readonly nodes: Map<string, ClusterNode> = new Map<string, ClusterNode>();
+  readonly nodes: Map<string, ClusterMember> = new Map<string, ClusterMember>();
   /** Fatal errors of members that had started. */
   readonly failures: Error[] = [];
   /** Callers that were refused at the peer ports. */
@@ -53,13 +54,13 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** Starts a member, and resolves once it has joined. The first member bootstraps the cluster. */
-  async start(nodeId: string, options: TestMemberOptions = {}): Promise<ClusterNode> {
+  async start(nodeId: string, options: TestMemberOptions = {}): Promise<ClusterMember> {
     const isFirst = this.nodes.size === 0;
     const config = await this.#config(nodeId, isFirst, options);
     const tls = readPeerTls(config);
     const identity = IdentityFile.open(config)!;
     const fatal = (error: Error): void => void this.failures.push(error);
-    const node = new ClusterNode({
+    const node = new ClusterMember({
       config,
       identity,
       scope: options.scope ?? this.#scope,

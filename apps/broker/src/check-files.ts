@@ -1,6 +1,5 @@
 import { accessSync, constants } from "node:fs";
 import { checkAlertFiles, checkAlertsConfig } from "@mon/alert-node";
-import type { ClusterState } from "@mon/cluster";
 import { readPeerTls } from "@mon/cluster-node";
 import { type BrokerConfig, ConfigError, type ConfigProblem, type LoadedConfig } from "@mon/config";
 import { AddressChooser, type HostFileProblem, readHostFile } from "@mon/hostmgr-node";
@@ -14,10 +13,9 @@ import { readTlsFiles } from "./tls-files.ts";
 /**
  * Reads every file that a configuration names, as a running broker would, and checks its retention rules.
  *
- * @param cluster - the state of the broker's cluster, if it is running in one
  * @throws {ConfigError} with the problems of all files
  */
-export function checkFiles(loaded: LoadedConfig<BrokerConfig>, cluster?: ClusterState): void {
+export function checkFiles(loaded: LoadedConfig<BrokerConfig>): void {
   const { config, settings } = loaded;
   const { store, hosts } = config;
   const unreadable = [...settings.values()].flatMap(({ path, value }) =>
@@ -31,7 +29,7 @@ export function checkFiles(loaded: LoadedConfig<BrokerConfig>, cluster?: Cluster
     () => readPeerTls(config),
     () => readAuthority(config),
     () => checkAlertsConfig(config),
-    () => checkRetentionRules(loaded, cluster),
+    () => checkRetentionRules(loaded),
     () => store.kind === "redis" && redisServersOptions(store.redis),
     () => hosts.file !== undefined && assertHosts(hosts.file, hosts.ranges),
     ...hosts.checks.map((check, i) => () => check.kind === "script" && assertScript(i, check.path)),

@@ -90,7 +90,7 @@ async function main(): Promise<void> {
   const local = new LocalConfig({
     read,
     load: loadBrokerConfig,
-    checkFiles: (loaded): void => checkFiles(loaded, cluster?.state),
+    checkFiles,
   });
   checkRetentionRules(local.started);
   await checkAlertRouting(local.started.config);
@@ -137,11 +137,7 @@ async function main(): Promise<void> {
   const create = (other: BrokerConfig): CreatedStore =>
     createStore(other, {
       ...storeDeps,
-      chunkVersion: () => cluster?.formats.chunkVersion ?? newestChunkVersion,
-      ...(cluster && {
-        directoryFormat: () => cluster.formats.directoryFormat,
-        allowsColumns: () => cluster.formats.allowsColumns,
-      }),
+      chunkVersion: () => newestChunkVersion,
     });
   const found = Migrations.of({ config, create, clock: systemClock, logger });
   // Cluster members cannot migrate their store, because all of them would have to switch together.

@@ -6,6 +6,7 @@ import {
   type ClusterOutcome,
   ClusterRefusal,
   type ClusterState,
+  commandVersion,
   encodeCommand,
   type MemberFacts,
   type StoreScope,
@@ -138,7 +139,7 @@ export class SimBroker {
   get facts(): MemberFacts {
     const { nodeId, disk } = this;
     const address = "127.0.0.1:1";
-    const version = announcedVersion("0.1.0");
+    const version = announcedVersion("0.1.0", commandVersion);
     return {
       nodeId,
       incarnation: disk.incarnation,

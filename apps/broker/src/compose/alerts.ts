@@ -3,7 +3,6 @@ import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
 import { openRuleSeries, openSeries } from "@mon/query-node";
 import { evaluateRule, withReachableShards } from "@mon/query-node/internal";
-import { agreedAlerts } from "@mon/shared-state/internal";
 import { clusterForAlerts } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -31,8 +30,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     clock: time.correctedClock,
     draining: health.lifecycle.draining,
     logger,
-    agreement: agreedAlerts(context.log, time.correctedClock.now),
-    file: undefined,
+    log: context.log,
     notificationsFile: fileOf("notifications.json"),
     postedFile: fileOf("posted-alerts.json"),
     // Every start writes `clock.json`, but only after this point, so the file exists only if the broker has run before.

@@ -3,53 +3,19 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { AlertCluster } from "@mon/alert-node";
 import type { ClusterMember } from "@mon/cluster-node/internal";
-import type { ClusterDeletes, Replication } from "@mon/cluster-node/member";
 import type { ConfigNode } from "@mon/config-node";
 import type { HostNode } from "@mon/host-watch";
 import { AlertPeerService, ConfigPeerService, HostPeerService, ScanPeerService } from "@mon/proto";
 import type { clusterFactsOf } from "@mon/server";
-import { agreedAlerts, agreedVersions, hostsPart } from "@mon/shared-state/internal";
+import { hostsPart } from "@mon/shared-state/internal";
 import type { LossNode } from "@mon/store-node/internal";
 
-/** The type of a service's dependency `cluster`, with the members that are optional for the sake of earlier releases. */
+/** The type of a service's dependency `cluster`. */
 type ClusterOf<Service extends new (deps: never) => unknown> = ConstructorParameters<Service>[0] extends {
   readonly cluster: infer Cluster;
 }
-  ? Required<NonNullable<Cluster>>
+  ? NonNullable<Cluster>
   : never;
-
-export function clusterForReplication(cluster: ClusterMember): ClusterOf<typeof Replication> {
-  const { nodeId, consensus, peers } = cluster;
-  return {
-    nodeId,
-    get clusterId() {
-      return cluster.clusterId;
-    },
-    read: (options) => consensus.read(options),
-    propose: (command, options) => consensus.propose(command, options),
-    peer: (id) => peers.peer(id),
-    isHeard: (id) => peers.isHeard(id),
-    silentMsOf: (id) => peers.silentMsOf(id),
-    isExcused: (id) => peers.isExcused(id),
-    impairmentOf: (id) => peers.impairmentOf(id),
-    noteTimeout: (id) => peers.noteTimeout(id),
-    takesReports: (id) => peers.takesReports(id),
-  };
-}
-
-export function clusterForDeletes(cluster: ClusterMember): ClusterOf<typeof ClusterDeletes> {
-  const { nodeId, consensus, peers } = cluster;
-  return {
-    nodeId,
-    get state() {
-      return cluster.state;
-    },
-    read: (options) => consensus.read(options),
-    propose: (command, options) => consensus.propose(command, options),
-    isHeard: (id) => peers.isHeard(id),
-    impairmentOf: (id) => peers.impairmentOf(id),
-  };
-}
 
 export function clusterForLosses(cluster: ClusterMember): ClusterOf<typeof LossNode> {
   const { peers } = cluster;
@@ -65,17 +31,14 @@ export function clusterForLosses(cluster: ClusterMember): ClusterOf<typeof LossN
   };
 }
 
-export function clusterForAlerts(cluster: ClusterMember): Required<AlertCluster> {
-  const { consensus, peers, status } = cluster;
+export function clusterForAlerts(cluster: ClusterMember): AlertCluster {
+  const { peers, status } = cluster;
   return {
     get state() {
       return cluster.state;
     },
     get hasDeparted() {
       return status.hasDeparted;
-    },
-    get alerts() {
-      return agreedAlerts(consensus.sharedLog, Date.now);
     },
     healthOf: (id) => peers.healthOf(id),
     silentMsOf: (id) => peers.silentMsOf(id),
@@ -113,9 +76,6 @@ export function clusterForConfiguration(cluster: ClusterMember): ClusterOf<typeo
     },
     get isFounder() {
       return cluster.isFounder;
-    },
-    get configVersions() {
-      return agreedVersions(consensus.sharedLog);
     },
     raftStatus: () => consensus.raftStatus(),
     propose: (command) => consensus.propose(command),

@@ -3,7 +3,6 @@ import type { BrokerConfig } from "@mon/config";
 import { ConfigNode } from "@mon/config-node";
 import { memoryLimitBytes } from "@mon/runtime";
 import type { CallerPorts } from "@mon/server";
-import { agreedVersions } from "@mon/shared-state/internal";
 import { batcherOptions, budgetsOf, intakeRules } from "../intake-options.ts";
 import { fitToMemory } from "../memory.ts";
 import type { PrometheusFile } from "../prometheus-file.ts";
@@ -35,7 +34,7 @@ export function composeConfiguration(context: Context, deps: ConfigurationDeps):
   const configuration = new ConfigNode({
     local,
     cluster: cluster && clusterForConfiguration(cluster),
-    versions: agreedVersions(context.log),
+    log: context.log,
     now: time.correctedClock.now,
     logger,
     configure: (loaded) => applyLiveKeys(context, configurable(), fitToMemory(loaded, memoryLimitBytes())),

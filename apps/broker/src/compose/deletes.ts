@@ -3,7 +3,6 @@ import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
 import type { CallerServices } from "@mon/server";
 import { createDeleteService, deleteRoutes } from "@mon/server/prometheus-api";
 import type { Deletion } from "@mon/store";
-import { clusterForDeletes } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Queries } from "./queries.ts";
@@ -29,7 +28,7 @@ export function composeDeletes(
     cluster &&
     member &&
     new member.ClusterDeletes({
-      cluster: clusterForDeletes(cluster),
+      cluster,
       replication,
       deleteFromStore: (deletion) => storeNode.deletes.delete(deletion),
       deleted: () => {

@@ -6,7 +6,7 @@ import { HaNode } from "@mon/prometheus/internal-ha";
 import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
 import { FailedWrites, LoadShedder, RejectionFile } from "@mon/server/internal";
-import { agreedElections, labelChangePart } from "@mon/shared-state/internal";
+import { electionsPart, labelChangePart } from "@mon/shared-state/internal";
 import { budgetsOf, intakeOptions } from "../intake-options.ts";
 import { LabelChangeNode } from "../label-change-node.ts";
 import type { Context } from "./context.ts";
@@ -57,9 +57,7 @@ export function composeIngestion(
   const intake = new Intake(
     {
       store: created.store,
-      // Brokers of earlier releases would store only the first row.
-      allowsColumns: () => store.writesColumns && (cluster?.formats.allowsColumns ?? true),
-      allowsHistograms: () => cluster?.formats.allowsHistograms ?? true,
+      allowsColumns: () => store.writesColumns,
       queue: storeNode.queue,
       routes: replication ?? router,
       refusal,
@@ -101,7 +99,7 @@ export function composeIngestion(
     rejectionFile: new RejectionFile({ log: intake.rejected, path: fileOf("rejections.json"), logger }),
     haPairs: new HaNode({
       cluster: cluster?.peers,
-      log: agreedElections(context.log),
+      log: context.log.open(electionsPart),
       settings: config.ha!,
       labelsSinceMs: async () => (await labelChange.settled())?.sinceMs,
       file: fileOf("ha-series.bin"),

@@ -1,8 +1,6 @@
 import type { AlertNode } from "@mon/alert-node";
-import { agreedCommandVersion, boardExtensionsSince } from "@mon/cluster";
 import type { ClaimNode } from "@mon/host-watch/internal";
 import { CallerPorts, createBoardService, httpRoutes } from "@mon/server";
-import { agreedBoards } from "@mon/shared-state/internal";
 import type { Administration } from "./administration.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -27,18 +25,14 @@ interface PortsDeps extends Core {
 
 /** Creates the gRPC and HTTP ports, with the services and routes of all areas. */
 export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
-  const { cluster, config, hostNames, page, tls, logger } = context;
+  const { config, hostNames, page, tls, logger } = context;
   const { ingestion, hosts, protocols, queries, metrics, alerts, administration } = deps;
   const { lifecycle, refusedNames, connectionRefusals } = deps.health;
   const ports = new CallerPorts({
     services: {
       ...protocols.services,
       ...queries.services,
-      boards: createBoardService(
-        agreedBoards(context.log),
-        () => context.clock.now(),
-        () => cluster === undefined || agreedCommandVersion(cluster.state) >= boardExtensionsSince,
-      ),
+      boards: createBoardService(context.log, () => context.clock.now()),
       ...administration.services,
       adminByGrpc: { ...administration.services.adminByGrpc, ...deps.deletes.service },
       imports: { ...protocols.services.imports, countSamples: queries.countSamples },

@@ -10,7 +10,7 @@ import { LossNode } from "@mon/store-node/internal";
 import { budgetsOf, intakeRules } from "../intake-options.ts";
 import type { Backups } from "./backups.ts";
 import { ownStoreSize } from "./capacity.ts";
-import { clusterForLosses, clusterForReplication } from "./cluster-views.ts";
+import { clusterForLosses } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Time } from "./time.ts";
@@ -72,7 +72,7 @@ export function composeStorage(
     member &&
     created.ownStore &&
     new member.Replication({
-      cluster: clusterForReplication(cluster),
+      cluster,
       store: created.ownStore,
       dataDir: config.dataDir,
       storeSize: () => ownStoreSize(context),
@@ -117,8 +117,7 @@ export function composeStorage(
     clockCheck,
     draining,
     logger,
-    restoreTarget:
-      replication && member && new member.OwnersTarget(replication, () => cluster.formats.allowsColumns),
+    restoreTarget: replication && member && new member.OwnersTarget(replication),
     backupDocuments: backups.documents,
     backupState: backups.state,
     backupCluster: cluster?.peers,

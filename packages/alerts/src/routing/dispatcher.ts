@@ -47,8 +47,6 @@ export interface DueMessage {
   readonly id: string;
   readonly groupKey: string;
   readonly integration: string;
-  /** Whether it has an alert that another program has posted. Default: false. */
-  readonly hasPosted?: boolean;
 }
 
 /** A firing alert with the labels with which it is sent, and how the configuration applies to it. */
@@ -168,8 +166,7 @@ export class Dispatcher {
           isMuted,
           isAcknowledged,
           isSending,
-          standbyMs: (labels, alerts) =>
-            standbyMs({ ...messageOf(labels), hasPosted: alerts.some(({ posted }) => posted) }),
+          standbyMs: (labels) => standbyMs(messageOf(labels)),
         },
         nowMs,
       );

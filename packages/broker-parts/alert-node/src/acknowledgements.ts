@@ -116,7 +116,7 @@ function storedFor(
   alert: Alert,
 ): Acknowledgement | undefined {
   // Usually there are none, and then no fingerprints need to be computed.
-  return acknowledgements?.size
+  return acknowledgements.size > 0
     ? acknowledgements.get(fingerprintOf(alert.ruleLabels ?? alert.labels))
     : undefined;
 }
@@ -126,7 +126,5 @@ function occurrenceOf({ fingerprint, activeAtMs }: AlertMessage): Acknowledgemen
 }
 
 async function propose(agreement: AlertAgreement, change: AcknowledgementChange): Promise<void> {
-  if (agreement.proposeAcknowledgement === undefined)
-    throw new ConnectError("this cluster cannot store acknowledgements", Code.Unimplemented);
-  await refusing(Code.InvalidArgument, async () => await agreement.proposeAcknowledgement?.(change));
+  await refusing(Code.InvalidArgument, () => agreement.propose(change));
 }

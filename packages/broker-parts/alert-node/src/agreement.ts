@@ -1,31 +1,37 @@
 import type { Acknowledgement, AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
-import { InvalidInputError } from "@mon/base/internal-errors";
 import {
-  agreedAlerts,
   alertCollections,
+  alertsPart,
   backupOf,
   type CollectionBackup,
   decodeItems,
   encodeItems,
-  LocalLog,
+  type SharedLog,
 } from "@mon/shared-state/internal";
+
+const proposeTimeoutMs = 10_000;
 
 /** The silences, acknowledgements and rule files that are replicated to all brokers. */
 export interface AlertAgreement {
   /** This broker's copy of the state, which may lag behind the leader's. */
-  readonly machine: Pick<AlertsFsm, "rules" | "silences"> &
-    Partial<Pick<AlertsFsm, "acknowledgements" | "ruleChanges">>;
-  /** Commits a change. @throws {RangeError} with the reason if it is rejected; other errors if it could not be committed */
-  propose(change: AlertsChange): Promise<void>;
-  /** Like {@link propose}. Without it, alerts cannot be acknowledged. */
-  proposeAcknowledgement?(change: AcknowledgementChange): Promise<void>;
+  readonly machine: Pick<AlertsFsm, "rules" | "silences" | "acknowledgements" | "ruleChanges">;
+  /** Commits a change. @throws {InvalidInputError} with the reason if it is rejected; other errors if it could not be committed */
+  propose(change: AlertsChange | AcknowledgementChange): Promise<void>;
   /** Registers a listener that is called once the state is known, and after each change. */
   subscribe(listener: () => void): void;
 }
 
-/** @param file - undefined to keep the state only in memory */
-export function agreementInFile(file: string | undefined, now: () => number): AlertAgreement {
-  return agreedAlerts(new LocalLog(() => file), now);
+/** Opens the alerts' part of a log. Each change gets its time and a timeout. */
+export function openAgreement(log: SharedLog, now: () => number): AlertAgreement {
+  const part = log.open(alertsPart);
+  return {
+    get machine() {
+      return part.state;
+    },
+    propose: (change) =>
+      part.propose({ atMs: now(), change }, { signal: AbortSignal.timeout(proposeTimeoutMs) }),
+    subscribe: (listener) => part.subscribe(listener),
+  };
 }
 
 /**
@@ -43,14 +49,8 @@ export function backupsOf(
       return agreement.machine;
     },
     catchUp: async () => {},
-    async propose({ change }: { readonly change: AlertsChange | AcknowledgementChange }): Promise<void> {
-      try {
-        await ("alerts" in change ? agreement.proposeAcknowledgement?.(change) : agreement.propose(change));
-      } catch (cause) {
-        // Other implementations of the interface refuse a change with a plain RangeError.
-        throw cause instanceof RangeError ? new InvalidInputError(cause.message, { cause }) : cause;
-      }
-    },
+    propose: ({ change }: { readonly change: AlertsChange | AcknowledgementChange }) =>
+      agreement.propose(change),
   };
   return alertCollections.map((collection) => {
     const backup = backupOf(collection, part, now);

@@ -2,26 +2,22 @@ import type { Client } from "@connectrpc/connect";
 import type { ClusterState, PeerHealth } from "@mon/cluster";
 import type { AlertPeerService } from "@mon/proto";
 import { otherMembers, type Peers } from "@mon/rpc/internal";
-import type { AlertAgreement } from "./agreement.ts";
 
-type FullClient = Client<typeof AlertPeerService>;
-
-/** A client of another broker. One that was generated from an older schema lacks the later methods. */
-export type AlertPeer = Pick<FullClient, "getOwnAlerts"> & Partial<FullClient>;
+/** A client of another broker. */
+export type AlertPeer = Client<typeof AlertPeerService>;
 
 /** The part of the broker's cluster that this package uses. */
 export interface AlertCluster {
   readonly state: ClusterState;
   /** Whether this broker has left the cluster or was removed. It then evaluates no rules, and so notifies no one. */
-  readonly hasDeparted?: boolean;
+  readonly hasDeparted: boolean;
   healthOf(nodeId: string): PeerHealth | undefined;
   /** How long ago another member last answered a heartbeat, in milliseconds. */
-  silentMsOf?(nodeId: string): number | undefined;
+  silentMsOf(nodeId: string): number | undefined;
   /** Why a member, which may be this broker, does not do its work. */
-  impairmentOf?(nodeId: string): string | undefined;
+  impairmentOf(nodeId: string): string | undefined;
   /** Returns a client for a member. @throws {ConnectError} UNAVAILABLE at once if the member is not answering heartbeats */
   alertPeerOf(nodeId: string): AlertPeer;
-  readonly alerts: AlertAgreement;
 }
 
 export function alertPeers(

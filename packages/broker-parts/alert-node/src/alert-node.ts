@@ -8,9 +8,9 @@ import { type AlertCursor, AlertPeerService, type AlertService, type SyncAlertsR
 import type { Route, Routes } from "@mon/rpc";
 import { type MemberGate, servePeers } from "@mon/rpc/internal";
 import type { Logger } from "@mon/runtime";
-import type { CollectionBackup } from "@mon/shared-state/internal";
+import type { CollectionBackup, SharedLog } from "@mon/shared-state/internal";
 import type { Registry } from "prom-client";
-import { type AlertAgreement, agreementInFile, backupsOf } from "./agreement.ts";
+import { type AlertAgreement, backupsOf, openAgreement } from "./agreement.ts";
 import type { AlertCluster } from "./alert-cluster.ts";
 import {
   type AlertsRequest,
@@ -46,10 +46,8 @@ export interface AlertNodeDeps
   readonly config: Pick<BrokerConfig, "alerts" | "nodeId" | "query">;
   /** Undefined for a standalone broker. */
   readonly cluster: AlertCluster | undefined;
-  /** The silences and applied rules. Default: those of `cluster`, or else those in `file`. */
-  readonly agreement?: AlertAgreement;
-  /** Where a standalone broker keeps silences and rules; undefined to keep them in memory. */
-  readonly file: string | undefined;
+  /** Has the silences, the acknowledgements and the applied rules. */
+  readonly log: SharedLog;
   /** Where the broker keeps the log of what receivers were told. Default: only in memory. */
   readonly notificationsFile?: string | undefined;
   /** Where the broker keeps the alerts that other programs have posted. Default: only in memory. */
@@ -133,7 +131,7 @@ export class AlertNode {
       },
     });
     const now = (): number => deps.clock.now();
-    const agreement = deps.agreement ?? deps.cluster?.alerts ?? agreementInFile(deps.file, now);
+    const agreement = openAgreement(deps.log, now);
     this.#agreement = agreement;
     const reads = {
       series: deps.series,
@@ -354,7 +352,7 @@ export class AlertNode {
   }
 
   async #load(): Promise<void> {
-    const { config, cluster, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
+    const { config, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
     const { mutedHosts = () => [] } = this.#deps;
     const { nodeId, query } = config;
     // The query engine is loaded in a separate step, so that requests are served between the two imports.
@@ -397,7 +395,6 @@ export class AlertNode {
     this.#targetLabels = createTargetLabels({
       store,
       config: () => this.#effectiveConfig(),
-      cluster,
       clock,
       logger,
     });

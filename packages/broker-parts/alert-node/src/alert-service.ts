@@ -59,7 +59,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
   const withRelabel = async () => ({ ...deps, relabel: (await receivers()).routing.relabel });
   const editsOf = (file: string) => {
     const editable = file !== "starter" && agreement.machine.rules.has(file);
-    const { changedBy = "", changedAtMs = 0 } = (editable && agreement.machine.ruleChanges?.get(file)) || {};
+    const { changedBy = "", changedAtMs = 0 } = (editable && agreement.machine.ruleChanges.get(file)) || {};
     return { editable, changedBy, changedAtMs: BigInt(changedAtMs) };
   };
   return {

@@ -6,7 +6,6 @@
  */
 
 export type { MemberGate } from "@mon/rpc/internal";
-export type { AlertAgreement } from "./agreement.ts";
 export type { AlertCluster } from "./alert-cluster.ts";
 export { AlertNode, type AlertNodeDeps } from "./alert-node.ts";
 export { checkAlertFiles, checkAlertRouting, checkAlertsConfig } from "./check-config.ts";

@@ -1,23 +1,18 @@
 import type { RuleStore } from "@mon/alerts";
 import { commonLabels, type TargetLabels } from "@mon/alerts/internal/routing";
 import type { Clock } from "@mon/base";
-import { agreedCommandVersion } from "@mon/cluster";
 import { Labels } from "@mon/promql";
 import type { Logger } from "@mon/runtime";
-import type { AlertCluster } from "./alert-cluster.ts";
 import { hostIdOf } from "./host-id.ts";
 import type { AlertSettings } from "./prometheus-settings.ts";
 
 interface TargetLabelsDeps {
   readonly store: Pick<RuleStore, "query">;
   readonly config: () => AlertSettings;
-  readonly cluster: Pick<AlertCluster, "state"> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** The command version of the first release whose brokers continue an alert that has the labels of targets. */
-const targetLabelsSince = 12;
 /** The second query finds the targets of a host whose scraper has died with it. */
 const targetQueries = ["up", "last_over_time(up[15m])"];
 /** `HostDown` must also fire while the store hangs. */
@@ -26,9 +21,11 @@ const omitted: ReadonlySet<string> = new Set(["__name__", "alertstate", "host", 
 
 /** Creates the lookup of the labels that all targets of a host share. */
 export function createTargetLabels(deps: TargetLabelsDeps): TargetLabels {
-  const { store, clock, logger } = deps;
+  const { store, config, clock, logger } = deps;
   return async (alerts, atMs) => {
-    if (!isEnabled(deps)) return [];
+    const { alertmanagerConfig, alertmanagers } = config();
+    // Only routes need the labels.
+    if (alertmanagerConfig === undefined && alertmanagers.length === 0) return [];
     const hostIds = alerts.map(hostOf);
     const timeout = Promise.withResolvers<never>();
     const timer = clock.setTimeout(() => timeout.reject(new Error("the query timed out")), timeoutMs);
@@ -45,13 +42,6 @@ export function createTargetLabels(deps: TargetLabelsDeps): TargetLabels {
       timer.cancel();
     }
   };
-}
-
-/** Only routes need the labels. An older broker that takes a rule over would resolve its alerts, and raise them again without. */
-function isEnabled({ config, cluster }: TargetLabelsDeps): boolean {
-  const { alertmanagerConfig, alertmanagers } = config();
-  if (alertmanagerConfig === undefined && alertmanagers.length === 0) return false;
-  return cluster === undefined || agreedCommandVersion(cluster.state) >= targetLabelsSince;
 }
 
 async function readTargets(

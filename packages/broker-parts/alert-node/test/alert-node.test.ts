@@ -5,11 +5,12 @@ import os from "node:os";
 import path from "node:path";
 import { MemoryRuleStore } from "@mon/alerts";
 import { Labels } from "@mon/promql";
+import { LocalLog } from "@mon/shared-state/internal";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { agreementInFile } from "../src/agreement.ts";
+import { openAgreement } from "../src/agreement.ts";
 import { AlertEngine } from "../src/alert-engine.ts";
 import { EvaluationCoordinator } from "../src/evaluation/coordinator.ts";
 import { Notifier } from "../src/routing/notifier.ts";
@@ -98,7 +99,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
     metrics: new Registry(),
     logger,
     coordinator,
-    agreement: agreementInFile(undefined, clock.now),
+    agreement: openAgreement(new LocalLog(() => undefined), clock.now),
   });
   store.add(up, clock.now(), 0);
   statuses = [500, 500];

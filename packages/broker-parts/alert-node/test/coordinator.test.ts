@@ -23,7 +23,7 @@ function start(nodeId: string, { names = groups, downtimeMs = 0 } = {}): Evaluat
   const coordinator = new EvaluationCoordinator({
     nodeId,
     clock,
-    cluster: { state, impairmentOf } as unknown as AlertCluster,
+    cluster: { state, impairmentOf, silentMsOf: () => undefined } as unknown as AlertCluster,
     writes: { canStore: () => !refusing.includes(nodeId), downtimeMs: () => downtimeMs },
     everyMs: () => 15_000,
     mayStart: () => {},

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
 import { EditRuleRequestSchema } from "@mon/proto";
-import { agreedAlerts, LocalPart } from "@mon/shared-state/internal";
+import { LocalLog, LocalPart } from "@mon/shared-state/internal";
 import { expect, it } from "vitest";
-import { type AlertAgreement, agreementInFile, backupsOf } from "../src/agreement.ts";
+import { type AlertAgreement, openAgreement } from "../src/agreement.ts";
 import { editRule } from "../src/edit-rule.ts";
 
 const now = (): number => 0;
@@ -14,7 +14,7 @@ function addRule(agreement: AlertAgreement, query: string, forMs = 0n): Promise<
 }
 
 it("an invalid rule is the caller's mistake", async () => {
-  const agreement = agreementInFile(undefined, now);
+  const agreement = openAgreement(new LocalLog(() => undefined), now);
   const invalid = { code: Code.InvalidArgument };
   await expect(addRule(agreement, "up ==")).rejects.toMatchObject(invalid);
   await expect(addRule(agreement, "up", -1n)).rejects.toMatchObject(invalid);
@@ -23,23 +23,11 @@ it("an invalid rule is the caller's mistake", async () => {
   );
 });
 
-it("a programming error in the log is an internal error", async () => {
+it("a programming error in the log is not taken for a refusal", async () => {
   const propose = async (): Promise<void> => void new Array(-1);
-  const agreement = agreedAlerts(
+  const agreement = openAgreement(
     { open: (part) => Object.assign(new LocalPart(part, undefined), { propose }) },
     now,
   );
-  await expect(addRule(agreement, "up")).rejects.toMatchObject({ code: Code.Internal });
-});
-
-it("another implementation of the agreement still refuses a change with a plain RangeError", async () => {
-  const agreement: AlertAgreement = {
-    ...agreementInFile(undefined, now),
-    propose: () => Promise.reject(new RangeError("too many rules")),
-  };
-  const refused = { code: Code.InvalidArgument, rawMessage: expect.stringContaining("too many rules") };
-  await expect(addRule(agreement, "up")).rejects.toMatchObject(refused);
-  const rules = backupsOf(agreement, now).find(({ name }) => name === "rules")!;
-  const saved = '{"format":1,"items":[{"name":"web","text":""}]}';
-  await expect(rules.restore(saved, { dryRun: false })).rejects.toMatchObject(refused);
+  await expect(addRule(agreement, "up")).rejects.toThrow(RangeError);
 });

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { Code } from "@connectrpc/connect";
 import type { WebhookMessage } from "@mon/alerts";
 import { Labels } from "@mon/promql";
+import { LocalLog } from "@mon/shared-state/internal";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { checkAlertRouting } from "../src/index.ts";
@@ -105,7 +106,7 @@ it("keeps the last valid file, and notifies only the new receiver of a changed o
 it("a restart keeps an acknowledgement and what each receiver got, and the next occurrence repeats again (P14, P15)", async () => {
   await using temp = await TempDirectory.create();
   const files = {
-    file: join(temp.path, "alerts.json"),
+    log: new LocalLog(() => join(temp.path, "alerts.json")),
     notificationsFile: join(temp.path, "notifications.json"),
   };
   // Because one receiver fails, the alert's own state does not say that it was notified.

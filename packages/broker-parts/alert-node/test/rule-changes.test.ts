@@ -1,6 +1,7 @@
 import { MemoryRuleStore, type WebhookMessage } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import { AlertState } from "@mon/proto";
+import { LocalPart, type SharedLog } from "@mon/shared-state/internal";
 import { Gauge } from "prom-client";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import type { AlertCluster } from "../src/index.ts";
@@ -346,10 +347,13 @@ it("the last broker of three evaluates all groups, although only one other is ca
     alertPeerOf: () => {
       throw new Error("does not answer");
     },
-    // Without a leader the listener is never called.
-    alerts: { machine: { rules: new Map(), silences: [] }, subscribe: () => {} },
+    impairmentOf: () => undefined,
   };
-  await using test = await TestNode.start({ cluster: cluster as unknown as AlertCluster });
+  // Without a leader the listener is never called.
+  const log: SharedLog = {
+    open: (part) => Object.assign(new LocalPart(part, undefined), { subscribe() {} }),
+  };
+  await using test = await TestNode.start({ cluster: cluster as unknown as AlertCluster, log });
   new Gauge({ name: "mon_raft_leader_known", help: "-", registers: [test.metrics] }).set(0);
   test.set({ starterRules: true, webhook: { url: test.url("hook") } });
   await untilTold(test, ["firing MonNoLeader"]);

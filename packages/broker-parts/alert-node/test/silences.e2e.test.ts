@@ -1,11 +1,12 @@
 import { Code } from "@connectrpc/connect";
+import { LocalLog } from "@mon/shared-state/internal";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import {
   hasAlertmanager,
   type RunningAlertmanager,
   startAlertmanager,
 } from "../../../../tools/harness/alertmanager.ts";
-import { agreementInFile } from "../src/agreement.ts";
+import { openAgreement } from "../src/agreement.ts";
 import { Silences } from "../src/silences.ts";
 import { configOf, TestNode } from "./support/test-node.ts";
 
@@ -85,7 +86,7 @@ describe.runIf(hasAlertmanager)("with Alertmanagers", () => {
   it("an update replaces the copy at an Alertmanager", async () => {
     const config = { ...configOf({}).alerts, alertmanagers: [first.url] };
     const silences = new Silences({
-      agreement: agreementInFile(undefined, Date.now),
+      agreement: openAgreement(new LocalLog(() => undefined), Date.now),
       config: () => config,
       now: Date.now,
     });
@@ -137,7 +138,7 @@ describe.runIf(hasAlertmanager)("with Alertmanagers", () => {
   });
 
   it("alerts can be silenced while the brokers have no majority", async () => {
-    const agreement = agreementInFile(undefined, Date.now);
+    const agreement = openAgreement(new LocalLog(() => undefined), Date.now);
     agreement.propose = () => Promise.reject(new Error("no leader"));
     const silences = new Silences({
       agreement,

@@ -9,11 +9,12 @@ import {
   readAlertmanagerConfig,
 } from "@mon/alerts/internal/routing";
 import { ConfigSection } from "@mon/config-file/internal";
+import { LocalLog } from "@mon/shared-state/internal";
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { acknowledgementOf } from "../src/acknowledgements.ts";
-import { agreementInFile, backupsOf } from "../src/agreement.ts";
+import { backupsOf, openAgreement } from "../src/agreement.ts";
 import { createNotificationFile } from "../src/routing/table-file.ts";
 import { startMs } from "./support/start-time.ts";
 import { firing, resolved } from "./support/test-receivers.ts";
@@ -52,7 +53,7 @@ it("version 1 of the notification log says what each of two routes has sent", as
 });
 
 it("version 1 of the alerting state keeps its acknowledgements, and is written with the same bytes", async () => {
-  const agreement = agreementInFile(fixture("alerts-1.json"), () => laterMs);
+  const agreement = openAgreement(new LocalLog(() => fixture("alerts-1.json")), () => laterMs);
   expect(acknowledgementOf(agreement, down("数据库"))).toMatchObject({ createdBy: "ann", comment: "重启" });
   expect(acknowledgementOf(agreement, { ...down("数据库"), activeAtMs: laterMs })).toBeUndefined();
   expect(agreement.machine).toHaveProperty("text", await readFile(fixture("alerts-1.json"), "utf8"));
@@ -61,7 +62,7 @@ it("version 1 of the alerting state keeps its acknowledgements, and is written w
 it("a backup restores the missing acknowledgements with their authors and times", async () => {
   const saved = await readFile(fixture("acknowledgements-1.json"), "utf8");
   const now = () => laterMs;
-  const backup = backupsOf(agreementInFile(undefined, now), now)[2]!;
+  const backup = backupsOf(openAgreement(new LocalLog(() => undefined), now), now)[2]!;
   expect([await backup.restore(saved, { dryRun: true }), backup.save()]).toEqual([3, undefined]);
   for (const added of [3, 0])
     expect([await backup.restore(saved, { dryRun: false }), backup.save()]).toEqual([added, saved]);

@@ -12,7 +12,7 @@ export type BoardsChange =
       readonly name: string;
       readonly revision: number;
       readonly content: BoardContent;
-      /** Whether the replaced version is added to the board's history. */
+      /** Whether the replaced version is added to the board's history. Stored logs have updates without it. */
       readonly keepsHistory?: boolean | undefined;
     }
   | { readonly type: "delete"; readonly name: string; readonly revision: number };
@@ -21,15 +21,15 @@ export type BoardsChange =
 export interface BoardsCommand {
   /** The proposer's time, in milliseconds since the Unix epoch. */
   readonly atMs: number;
-  /** The verified identity. Releases before 0.5 do not keep it, so set it only when all members are newer. */
+  /** The verified identity. */
   readonly changedBy?: string | undefined;
   readonly change: BoardsChange;
 }
 
 const commandVersion = 2;
 
-/** Whether a change needs version 2 of the commands, which earlier releases cannot apply. */
-export function hasLayout(change: BoardsChange): boolean {
+/** Whether a change needs version 2 of the commands. */
+function hasLayout(change: BoardsChange): boolean {
   return change.type !== "delete" && change.content.layout !== undefined;
 }
 

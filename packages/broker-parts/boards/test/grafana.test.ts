@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { convertGrafanaDashboard, isExtended, withoutExtensions } from "../src/internal.ts";
+import { convertGrafanaDashboard } from "../src/internal.ts";
 
 const targets = [{ refId: "A", expr: "up" }];
 
@@ -290,25 +290,6 @@ it("gives each column of a table its own unit and colours, and hides those that 
     { unit: "none" },
     { unit: "percent", display: { thresholds: [{ tone: "good" }, { value: 80, tone: "bad" }] } },
     { display: { hidden: true } },
-  ]);
-});
-
-it("imports into a cluster with release 0.3, and marks the panels that lose their meaning there", () => {
-  const panels = [{ title: "A" }, { title: "B", timeFrom: "5m" }].map((each) => ({
-    type: "stat",
-    targets,
-    ...each,
-  }));
-  const full = convertGrafanaDashboard(JSON.stringify({ panels }), () => undefined);
-  const basic = withoutExtensions(full);
-  expect(
-    [full, basic].map(({ name, layout }) =>
-      isExtended({ type: "create", content: { name, charts: [], layout } }),
-    ),
-  ).toEqual([true, false]);
-  expect(basic.layout.rows[0]!.panels.map(({ title }) => title)).toEqual([
-    "A",
-    "B (differs from the original)",
   ]);
 });
 

@@ -5,7 +5,6 @@ import type { AuditLog } from "@mon/rpc";
 import { type Logger, pause } from "@mon/runtime";
 import { type AnyPart, hostsPart, replicatedParts } from "@mon/shared-state/internal";
 import { PeerCredentials } from "./access/peer-credentials.ts";
-import { AgreedFormats } from "./agreement/agreed-formats.ts";
 import { AgreedLog } from "./agreement/agreed-log.ts";
 import { Consensus } from "./agreement/consensus.ts";
 import type { IdentityFile } from "./joining/identity-file.ts";
@@ -26,7 +25,7 @@ import type { ClosedConnection } from "./peers/unused-connections.ts";
 import { ClusterBackup } from "./recovery/cluster-backup.ts";
 
 /** The dependencies of a {@link ClusterMember}. */
-export interface ClusterNodeDeps {
+export interface ClusterMemberDeps {
   readonly config: BrokerConfig;
   readonly identity: IdentityFile;
   readonly scope: StoreScope;
@@ -46,9 +45,6 @@ export interface ClusterNodeDeps {
   readonly fatal: (error: Error) => void;
 }
 
-/** The public members of a class. */
-type Public<Class> = Pick<Class, keyof Class>;
-
 /**
  * How long startup waits for the cluster's tokens, in milliseconds. A new member gets them from the members that have just
  * admitted it. An existing member waits only briefly, because there may be no majority.
@@ -60,24 +56,23 @@ const confirmReplayMs = 10_000;
 /**
  * This broker as a member of its cluster. It starts and stops the peer port, the {@link AgreedLog}, and the {@link Participation}
  * that joins the cluster and pings its members. The rest of the broker uses the cluster through one object for each job:
- * {@link consensus}, {@link peers}, {@link status}, {@link formats}, {@link routing} and {@link backup}.
+ * {@link consensus}, {@link peers}, {@link status}, {@link routing} and {@link backup}.
  *
  *     created ─▶ listening ─▶ joining or forming, if it is new ─▶ member ─▶ stopped
  */
 export class ClusterMember {
+  readonly consensus: Consensus;
+  readonly peers: ClusterPeers;
   readonly status: OwnStatus;
-  readonly formats: AgreedFormats = new AgreedFormats(() => this.state);
   readonly routing: AgentRouting = new AgentRouting(() => this.state);
   readonly backup: ClusterBackup = new ClusterBackup(this, () => this.#log.isReplaying);
-  readonly #deps: ClusterNodeDeps;
+  readonly #deps: ClusterMemberDeps;
   /** Undefined if the brokers have certificates. */
   readonly #credentials: PeerCredentials | undefined;
   readonly #clients: PeerClients;
   readonly #gate: PeerGate;
   readonly #server: PeerServer;
   readonly #log: AgreedLog;
-  readonly #consensus: Consensus;
-  readonly #peers: ClusterPeers;
   readonly #stopped = new AbortController();
   /** Resolves when {@link Consensus.knowsTokens}. */
   readonly #tokensKnown = Promise.withResolvers<void>();
@@ -90,7 +85,7 @@ export class ClusterMember {
   /** Set once the peer port is open. */
   #participation: Participation | undefined;
 
-  constructor(deps: ClusterNodeDeps) {
+  constructor(deps: ClusterMemberDeps) {
     const { tls, audit, logger, identity, config, parts = replicatedParts, fatal } = deps;
     this.#deps = deps;
     this.#options = config.cluster;
@@ -130,8 +125,8 @@ export class ClusterMember {
     const { nodeId } = config;
     const state = (): ClusterState => this.state;
     const heartbeats = (): Heartbeats | undefined => this.#participation?.heartbeats;
-    this.#consensus = new Consensus(this.#log, identity, this.#stopped.signal);
-    this.#peers = new ClusterPeers({
+    this.consensus = new Consensus(this.#log, identity, this.#stopped.signal);
+    this.peers = new ClusterPeers({
       nodeId,
       state,
       heartbeats,
@@ -147,17 +142,9 @@ export class ClusterMember {
     });
   }
 
-  get consensus(): Public<Consensus> {
-    return this.#consensus;
-  }
-
-  get peers(): Public<ClusterPeers> {
-    return this.#peers;
-  }
-
   /** Short for {@link Consensus.state}. */
   get state(): ClusterState {
-    return this.#consensus.state;
+    return this.consensus.state;
   }
 
   get nodeId(): string {
@@ -206,7 +193,7 @@ export class ClusterMember {
       log: this.#log,
       clients: this.#clients,
       credentials: this.#credentials,
-      consensus: this.#consensus,
+      consensus: this.consensus,
       signal: this.#stopped.signal,
       afterBeat: () => void this.#endReplayIfCaughtUp(),
     });

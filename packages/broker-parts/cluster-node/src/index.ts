@@ -11,7 +11,6 @@ export { CopySize } from "./copies/copy-size.ts";
 export { ClusterStartError } from "./joining/cluster-start-error.ts";
 export { configuredRing } from "./joining/configured-ring.ts";
 export { IdentityFile } from "./joining/identity-file.ts";
-export { StandaloneTokens, TokenBackup } from "./legacy/tokens.ts";
 export { createClusterService } from "./members/cluster-service.ts";
 export { type PeerTls, readPeerTls } from "./peers/peer-tls.ts";
 export { OwnLoad } from "./scaling/own-load.ts";

@@ -4,12 +4,11 @@
  * @packageDocumentation
  */
 
-export { ClusterMember, type ClusterNodeDeps } from "./cluster-member.ts";
+export { ClusterMember, type ClusterMemberDeps } from "./cluster-member.ts";
 export { OwnersTarget } from "./copies/owners-target.ts";
 export { Replication } from "./copies/replication.ts";
 export { listStoreSizes } from "./copies/store-sizes.ts";
 export { ClusterDeletes } from "./deletes/cluster-deletes.ts";
-export { ClusterNode } from "./legacy/cluster-node.ts";
 export { addClusterMetrics } from "./members/cluster-metrics.ts";
 export { recoverCluster } from "./recovery/recovery.ts";
 export { LocalBrokers } from "./scaling/local-brokers.ts";

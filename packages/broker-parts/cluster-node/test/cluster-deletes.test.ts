@@ -1,11 +1,11 @@
-import { applyCommand, type ClusterState, deletesSince, emptyClusterState } from "@mon/cluster";
+import { applyCommand, type ClusterState, commandVersion, emptyClusterState } from "@mon/cluster";
 import { expect, it, vi } from "vitest";
 import { ClusterDeletes } from "../src/deletes/cluster-deletes.ts";
 
 it("a long delete from a shared store notifies the members at least once a minute", async (test) => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
   test.onTestFinished(() => void vi.useRealTimers());
-  let state: ClusterState = { ...emptyClusterState, clusterId: "c1", commandVersion: deletesSince };
+  let state: ClusterState = { ...emptyClusterState, clusterId: "c1", commandVersion };
   const [begun, deleted] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const deletes = new ClusterDeletes({
     cluster: {
@@ -13,12 +13,14 @@ it("a long delete from a shared store notifies the members at least once a minut
       get state() {
         return state;
       },
-      read: async () => state,
-      async propose(command) {
-        state = applyCommand(state, command);
-        return state;
+      consensus: {
+        read: async () => state,
+        async propose(command) {
+          state = applyCommand(state, command);
+          return state;
+        },
       },
-      isHeard: () => true,
+      peers: { isHeard: () => true, impairmentOf: () => undefined },
     },
     replication: undefined,
     deleteFromStore() {

@@ -31,25 +31,25 @@ describe.concurrent("members that share a store", { timeout }, () => {
     for (const nodeId of ["a", "b", "c"])
       await vi.waitFor(() => expect(idsOnRing(cluster, nodeId)).toEqual(["a", "b", "c"]), waiting);
     expect(a.state.ring.members[1]).toEqual({ id: "b", weight: 2, zone: "east" });
-    await vi.waitFor(() => expect(a.raftStatus()?.conf.voters).toHaveLength(3), waiting);
-    await c.propose({ kind: "leave", nodeId: "b", atMs: Date.now() });
+    await vi.waitFor(() => expect(a.consensus.raftStatus()?.conf.voters).toHaveLength(3), waiting);
+    await c.consensus.propose({ kind: "leave", nodeId: "b", atMs: Date.now() });
     await vi.waitFor(() => expect(idsOnRing(cluster, "a")).toEqual(["a", "c"]), waiting);
     // Both others keep their votes, and the one that left gets no log any more.
     const conf = { voters: ["a", "c"], votersOutgoing: [], learners: [] };
-    await vi.waitFor(() => expect(a.raftStatus()?.conf).toMatchObject(conf), waiting);
-    expect((await c.read()).members.get("b")?.state).toBe("left");
+    await vi.waitFor(() => expect(a.consensus.raftStatus()?.conf).toMatchObject(conf), waiting);
+    expect((await c.consensus.read()).members.get("b")?.state).toBe("left");
   });
 
   it("continue without the leader when it leaves: it hands over, and is removed", async () => {
     await using cluster = await TestCluster.create("shared");
     const a = await cluster.start("a");
     await Promise.all(["b", "c", "d"].map((nodeId) => cluster.start(nodeId)));
-    await vi.waitFor(() => expect(a.raftStatus()?.conf.voters).toHaveLength(3), waiting);
-    await a.propose({ kind: "leave", nodeId: "a", atMs: Date.now() });
+    await vi.waitFor(() => expect(a.consensus.raftStatus()?.conf.voters).toHaveLength(3), waiting);
+    await a.consensus.propose({ kind: "leave", nodeId: "a", atMs: Date.now() });
     await vi.waitFor(() => {
       const others = ["b", "c", "d"].map((nodeId) => cluster.nodes.get(nodeId)!);
-      const leader = others.find((node) => node.raftStatus()?.role === "leader");
-      expect(leader?.raftStatus()?.conf).toMatchObject({ voters: ["b", "c", "d"], learners: [] });
+      const leader = others.find((node) => node.consensus.raftStatus()?.role === "leader");
+      expect(leader?.consensus.raftStatus()?.conf).toMatchObject({ voters: ["b", "c", "d"], learners: [] });
     }, waiting);
     await vi.waitFor(() => expect(a.state.members.get("a")?.state).toBe("left"), waiting);
     expect(cluster.failures).toEqual([]);
@@ -64,7 +64,7 @@ describe.concurrent("members that share a store", { timeout }, () => {
     standStill(2_000);
     await joining;
     await vi.waitFor(() => expect(idsOnRing(cluster, "b")).toEqual(["a", "b"]), waiting);
-    expect(a.refusal).toBeUndefined();
+    expect(a.status.refusal).toBeUndefined();
   });
 
   it("know who may call them by the time that they have started", async () => {
@@ -79,7 +79,7 @@ describe.concurrent("members that share a store", { timeout }, () => {
     const ids = ["a", "b", "c"].map((digit) => digit.repeat(16));
     // The commands are committed in one batch.
     const states = await Promise.all(
-      ids.map((id) => a.propose({ kind: "addToken", id, ...token, atMs: Date.now() })),
+      ids.map((id) => a.consensus.propose({ kind: "addToken", id, ...token, atMs: Date.now() })),
     );
     for (const { tokens } of states) expect([...tokens.keys()]).toEqual(ids);
   });
@@ -97,7 +97,7 @@ describe.concurrent("members that share a store", { timeout }, () => {
     const b = await cluster.start("b", { args: ["cluster.copies=1"] });
     await vi.waitFor(() => expect(idsOnRing(cluster, "b")).toEqual(["a", "b"]), waiting);
     expect(b.state.ring.parameters).toMatchObject({ replicationFactor: 3, shardBucketMs: 1 });
-    expect(b.reportRing).toMatchObject({
+    expect(b.routing.reportRing).toMatchObject({
       ring: { members: [{ nodeId: "a" }, { nodeId: "b" }], parameters: { shardBucketMs: 1n } },
       agentAddresses: ["127.0.0.1:7400", "127.0.0.1:7400"],
     });
@@ -108,9 +108,9 @@ describe.concurrent("members that share a store", { timeout }, () => {
     const a = await cluster.start("a");
     const b = await cluster.start("b");
     await vi.waitFor(() => expect(idsOnRing(cluster, "a")).toEqual(["a", "b"]), waiting);
-    expect([a.healthOf("b"), b.healthOf("a")]).toEqual(["alive", "alive"]);
+    expect([a.peers.healthOf("b"), b.peers.healthOf("a")]).toEqual(["alive", "alive"]);
     await b.stop();
-    await vi.waitFor(() => expect(a.healthOf("b")).toBe("suspect"), waiting);
+    await vi.waitFor(() => expect(a.peers.healthOf("b")).toBe("suspect"), waiting);
     await vi.waitFor(() => expect(a.state.members.get("b")?.state).toBe("down"), waiting);
   });
 });
@@ -123,8 +123,8 @@ describe.concurrent("between brokers with certificates", { timeout }, () => {
     await cluster.start("a", { authority });
     const b = await cluster.start("b", { authority });
     await vi.waitFor(() => expect(idsOnRing(cluster, "b")).toEqual(["a", "b"]), waiting);
-    await vi.waitFor(() => expect(b.healthOf("a")).toBe("alive"), waiting);
-    expect((await b.read()).members.size).toBe(2);
+    await vi.waitFor(() => expect(b.peers.healthOf("a")).toBe("alive"), waiting);
+    expect((await b.consensus.read()).members.size).toBe(2);
   });
 
   it("one does not start whose certificate names another", async () => {
@@ -195,7 +195,7 @@ describe.concurrent("a member that comes back", { timeout }, () => {
       ...a.state.members.get("b")!,
       version: announcedVersion("0.1.0", new Agreement().knownVersion),
     };
-    await a.propose({ kind: "update", member, atMs: Date.now() });
+    await a.consensus.propose({ kind: "update", member, atMs: Date.now() });
     expect(known()).toBe("0.1.0");
     await vi.waitFor(() => expect(known()).toBe("0.2.0"), waiting);
   });

@@ -3,6 +3,7 @@ import {
   applyCommand,
   type ClusterCommand,
   type ClusterState,
+  commandVersion,
   emptyClusterState,
   type MemberFacts,
   removalCommands,
@@ -17,7 +18,14 @@ const atMs = 1;
 
 function facts(nodeId: string, incarnation = `${nodeId}1`): MemberFacts {
   const addresses = { agentAddress: "127.0.0.1:7400", peerAddress: "127.0.0.1:7401" };
-  return { nodeId, incarnation, ...addresses, zone: "", weight: 1, version: announcedVersion("0.1.0") };
+  return {
+    nodeId,
+    incarnation,
+    ...addresses,
+    zone: "",
+    weight: 1,
+    version: announcedVersion("0.1.0", commandVersion),
+  };
 }
 
 /** The leader a of three voters that share a store. */
@@ -31,7 +39,7 @@ class Leader {
   constructor() {
     const parameters = { ...defaults, shardBucketMs: 3_600_000, replicationFactor: 2 };
     this.apply({ kind: "form", clusterId: "c1", scope: "shared", member: facts("a"), parameters, atMs });
-    this.apply({ kind: "raiseCommandVersion", version: 2, atMs });
+    this.apply({ kind: "raiseCommandVersion", version: commandVersion, atMs });
     for (const nodeId of ["b", "c"]) {
       this.apply({ kind: "join", clusterId: "c1", member: facts(nodeId), atMs });
       this.apply({ kind: "activate", nodeId, atMs });

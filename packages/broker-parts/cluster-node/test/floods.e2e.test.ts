@@ -8,8 +8,8 @@ import { type Fragment, MemoryStore } from "@mon/store";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type Flooded, flood } from "../../../../tools/harness/flood.ts";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
+import type { ClusterMember } from "../src/cluster-member.ts";
 import { Replication } from "../src/copies/replication.ts";
-import type { ClusterNode } from "../src/legacy/cluster-node.ts";
 
 const waiting = { timeout: 60_000, interval: 25 };
 /** Maximum reports that a broker writes at once. Reports that were in flight during a deadlock would be counted too. */
@@ -32,7 +32,7 @@ class CrowdedBroker {
   readonly flooded: Flooded = { stored: 0, refused: 0 };
   readonly #intake: Intake;
 
-  constructor(cluster: ClusterNode) {
+  constructor(cluster: ClusterMember) {
     this.replication = new Replication({
       cluster,
       store: this.store,

@@ -16,7 +16,6 @@ const healthy = {
   timesOut: false,
   acceptsConnections: true,
   makesConnections: true,
-  isOldRelease: false,
 };
 type Condition = typeof healthy;
 
@@ -91,7 +90,7 @@ class Simulation {
     const delayMs = this.#random.next() < Math.max(sender.condition.lateShare, condition.lateShare) ? 250 : 1;
     this.#nowMs += delayMs;
     sender.health.noteResponse(to, {
-      ...(condition.isOldRelease ? { busyMs: 0, symptoms: {}, impairments: {} } : health.report),
+      ...health.report,
       uptimeMs: BigInt(this.#nowMs),
       unreachableNodeIds: this.#reaches(to, from) ? [] : [from],
     });
@@ -197,9 +196,4 @@ it("a silent member keeps a cause only if its certificate has expired", () => {
   const cluster = new Simulation().set("c", { isHung: true }).run(5).set("c", dead).run(12);
   cluster.members.get("a")!.health.noteFailedPing("c", "certificate has expired");
   expect(cluster.run(1).verdictsOn("c")).toEqual(["certificate_expired", undefined, undefined]);
-});
-
-it("a member keeps its rule groups while an earlier release would not take them over", () => {
-  const cluster = new Simulation("abcde").set("e", { isOldRelease: true }).set("c", { isHung: true }).run(10);
-  expect(cluster.verdictsOn("c").slice(0, 3)).toEqual(["disk_hung", "disk_hung", undefined]);
 });

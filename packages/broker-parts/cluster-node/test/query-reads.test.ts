@@ -81,15 +81,21 @@ class Pair implements AsyncDisposable {
       cluster: {
         nodeId,
         clusterId: "test",
-        takesReports: () => true,
-        silentMsOf: () => undefined,
-        peer: () => {
-          client ??= connect();
-          // Nothing is written, and no other service is called.
-          return { client: () => client as never, flushes: undefined as never };
+        peers: {
+          nodeId,
+          isHeard: () => true,
+          isExcused: () => false,
+          impairmentOf: () => undefined,
+          noteTimeout() {},
+          takesReports: () => true,
+          silentMsOf: () => undefined,
+          peer: () => {
+            client ??= connect();
+            // Nothing is written, and no other service is called.
+            return { client: () => client as never, flushes: undefined as never };
+          },
         },
-        propose: async () => state,
-        read: async () => state,
+        consensus: { propose: async () => state, read: async () => state },
       },
       store: this.stores[nodeId],
       watchHub: new WatchHub(),

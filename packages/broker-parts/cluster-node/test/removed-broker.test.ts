@@ -24,19 +24,19 @@ it("a broker joins again when its eviction completes just as it returns", { time
   await vi.waitFor(() => expect(a.state.commandVersion).toBe(knownVersion), waiting);
   /** These brokers have no data, so the test reports the steps of a hand-over for them. */
   const handOver = (epoch: number, sources: string[], targets: string[]) => [
-    ...sources.map((nodeId) => a.propose({ kind: "drained", epoch, nodeId, atMs: atMs() })),
+    ...sources.map((nodeId) => a.consensus.propose({ kind: "drained", epoch, nodeId, atMs: atMs() })),
     ...targets.map((nodeId) =>
-      a.propose({ kind: "copied", epoch, nodeId, partitions: 0, bytes: 0, atMs: atMs() }),
+      a.consensus.propose({ kind: "copied", epoch, nodeId, partitions: 0, bytes: 0, atMs: atMs() }),
     ),
   ];
   const { epoch } = a.state.ring;
-  await a.propose({ kind: "activate", nodeId: "c", atMs: atMs() });
+  await a.consensus.propose({ kind: "activate", nodeId: "c", atMs: atMs() });
   await Promise.all(handOver(epoch + 1, ["a"], ["a", "c"]));
   await vi.waitFor(() => expect([stateOf(c), c.state.change]).toEqual(["active", undefined]), waiting);
 
   const states = await Promise.all([
-    a.propose({ kind: "markDown", nodeId: "c", atMs: atMs() }),
-    a.propose({ kind: "evict", nodeId: "c", atMs: atMs() }),
+    a.consensus.propose({ kind: "markDown", nodeId: "c", atMs: atMs() }),
+    a.consensus.propose({ kind: "evict", nodeId: "c", atMs: atMs() }),
     ...handOver(epoch + 2, ["a"], ["a"]),
   ]);
   expect(states.at(-1)?.members.get("c")?.state).toBe("left");
@@ -61,9 +61,9 @@ describe("a removed broker", { timeout }, () => {
     await Promise.all(sessions.map((session) => once(session, "remoteSettings")));
     const ended = Promise.all(sessions.map((session) => once(session, "close")));
 
-    await a.propose({ kind: "leave", nodeId: "c", atMs: atMs() });
+    await a.consensus.propose({ kind: "leave", nodeId: "c", atMs: atMs() });
     expect(sessions.map(({ closed }) => closed)).toEqual([false, false]);
-    await a.propose({ kind: "expel", nodeId: "c", atMs: atMs() });
+    await a.consensus.propose({ kind: "expel", nodeId: "c", atMs: atMs() });
     await ended;
     for (const { peerPort } of [a, b]) {
       const transport = createGrpcTransport({ baseUrl: `https://127.0.0.1:${peerPort}`, nodeOptions: own });
@@ -74,7 +74,7 @@ describe("a removed broker", { timeout }, () => {
     }
     await vi.waitFor(
       () =>
-        expect([c.refusal, c.exclusion]).toEqual([
+        expect([c.status.refusal, c.status.exclusion]).toEqual([
           "the other brokers refuse this one",
           expect.stringMatching(readmission),
         ]),
@@ -93,7 +93,7 @@ describe("a removed broker", { timeout }, () => {
       { message: expect.stringMatching(readmission), fault: "configuration" },
     ]);
     await back.stop();
-    await b.propose({ kind: "readmit", nodeId: "c", atMs: atMs() });
+    await b.consensus.propose({ kind: "readmit", nodeId: "c", atMs: atMs() });
     await cluster.start("c", { authority });
     await vi.waitFor(() => expect(stateOf()).toBe("active"), waiting);
   });
@@ -103,8 +103,8 @@ describe("a removed broker", { timeout }, () => {
     const a = await cluster.start("a");
     const c = await cluster.start("c");
     await vi.waitFor(() => expect(a.state.commandVersion).toBe(knownVersion), waiting);
-    await a.propose({ kind: "leave", nodeId: "c", atMs: atMs() });
-    await a.propose({ kind: "expel", nodeId: "c", atMs: atMs() });
+    await a.consensus.propose({ kind: "leave", nodeId: "c", atMs: atMs() });
+    await a.consensus.propose({ kind: "expel", nodeId: "c", atMs: atMs() });
     await vi.waitFor(() => expect(cluster.failures).toHaveLength(1), waiting);
     expect(cluster.failures.pop()!.message).toMatch(readmission);
     await c.stop();

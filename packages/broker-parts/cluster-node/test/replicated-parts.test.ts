@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { boardLayoutsSince, ClusterFsm } from "@mon/cluster";
+import { ClusterFsm } from "@mon/cluster";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { LevelLogStore } from "@mon/raft-level";
 import {
@@ -98,28 +98,28 @@ describe("a part that came later", { timeout: 300_000 }, () => {
       () => expect([versionOf(), a.state.ring.members.length]).toEqual([knownVersion, 2]),
       waiting,
     );
-    const own = a.part(notes);
+    const own = a.consensus.part(notes);
     await expect(own.propose("one")).rejects.toThrow("upgrade b (0.1.0) first");
-    await vi.waitFor(() => expect(older.stateHash()).toBe(a.stateHash()), waiting);
+    await vi.waitFor(() => expect(older.consensus.stateHash()).toBe(a.consensus.stateHash()), waiting);
 
     await older.stop();
     const b = await cluster.start("b", { parts });
     const changes: (string | undefined)[] = [];
-    b.part(notes).subscribe((added) => changes.push(added));
+    b.consensus.part(notes).subscribe((added) => changes.push(added));
     // First it is called for all that there is.
     await vi.waitFor(() => expect([versionOf(), changes]).toEqual([notes.since, [undefined]]), waiting);
     await own.propose("one");
-    await expect(b.part(notes).propose("one")).rejects.toThrow("one is noted already");
-    await vi.waitFor(() => expect(b.part(notes).machine.texts).toEqual(["one"]), waiting);
+    await expect(b.consensus.part(notes).propose("one")).rejects.toThrow("one is noted already");
+    await vi.waitFor(() => expect(b.consensus.part(notes).machine.texts).toEqual(["one"]), waiting);
     expect(changes).toEqual([undefined, "one"]);
-    expect(b.stateHash()).toBe(a.stateHash());
+    expect(b.consensus.stateHash()).toBe(a.consensus.stateHash());
 
     await expect(cluster.start("c")).rejects.toThrow(
       "c runs 0.1.0, which does not know what the other brokers have agreed on",
     );
     await b.stop();
     const again = await cluster.start("b", { parts });
-    await vi.waitFor(() => expect(again.part(notes).machine.texts).toEqual(["one"]), waiting);
+    await vi.waitFor(() => expect(again.consensus.part(notes).machine.texts).toEqual(["one"]), waiting);
     expect(cluster.failures).toEqual([]);
   });
 });
@@ -127,8 +127,8 @@ describe("a part that came later", { timeout: 300_000 }, () => {
 it("after a restart, subscribers start with all acknowledged commands, although the stored commit index is older", async () => {
   await using cluster = await TestCluster.create("shared");
   const before = await cluster.start("a", { parts });
-  await vi.waitFor(() => before.part(notes).propose("one"), waiting);
-  await before.part(notes).propose("two");
+  await vi.waitFor(() => before.consensus.part(notes).propose("one"), waiting);
+  await before.consensus.part(notes).propose("two");
   await before.stop();
 
   // The new leader's first entry takes longer than a heartbeat to reach the disk.
@@ -145,54 +145,39 @@ it("after a restart, subscribers start with all acknowledged commands, although 
   });
   const starting = cluster.start("a", { parts });
   await vi.waitUntil(() => cluster.nodes.get("a") !== before, { ...waiting, interval: 1 });
-  const part = cluster.nodes.get("a")!.part(notes);
+  const part = cluster.nodes.get("a")!.consensus.part(notes);
   const first = new Promise((resolve) => part.subscribe(() => resolve(part.machine.texts)));
   await starting;
   expect(await first).toEqual(["one", "two"]);
 });
 
 describe("boards", { timeout: 300_000 }, () => {
-  it("wait for the upgrade of the last member, and then accept one of two concurrent updates", async () => {
+  it("accept one of two concurrent updates", async () => {
     await using cluster = await TestCluster.create("shared");
-    const a = await cluster.start("a");
-    const older = await cluster.start("b", { parts: replicatedParts.slice(0, boardsPart.number - 1) });
-    await vi.waitFor(
-      () => expect([a.state.commandVersion, a.state.ring.members.length]).toEqual([7, 2]),
-      waiting,
+    const [a, b] = [await cluster.start("a"), await cluster.start("b")].map(({ consensus }) =>
+      consensus.sharedLog.open(boardsPart),
     );
     const create = { atMs: 1, change: { type: "create", content: { name: "Shop", charts: [] } } } as const;
-    await expect(a.boards.propose(create)).rejects.toThrow(
-      "[aborted] not all brokers know this change: upgrade b",
-    );
-    await vi.waitFor(() => expect(older.stateHash()).toBe(a.stateHash()), waiting);
-
-    await older.stop();
-    const b = await cluster.start("b");
-    await vi.waitFor(() => b.boards.propose(create), waiting);
-    expect(b.boards.state.boards).toMatchObject([{ name: "Shop", revision: 1 }]);
+    await vi.waitFor(() => b!.propose(create), waiting);
+    expect(b!.state.boards).toMatchObject([{ name: "Shop", revision: 1 }]);
     const results = await Promise.allSettled(
-      [a, b].map(({ boards }, index) => {
+      [a!, b!].map((boards, index) => {
         const content = { name: "Shop", charts: [{ title: "", query: `vector(${index})` }] };
         return boards.propose({ atMs: 2, change: { type: "update", name: "Shop", revision: 1, content } });
       }),
     );
     expect(
       results.flatMap((result) => (result.status === "rejected" ? [result.reason.message] : [])),
-    ).toEqual([expect.stringContaining('[aborted] the board "Shop" has revision 2, not 1')]);
-    await Promise.all([a.boards.catchUp(), b.boards.catchUp()]);
-    expect(b.boards.state).toEqual(a.boards.state);
+    ).toEqual([expect.stringContaining('the board "Shop" has revision 2, not 1')]);
+    await Promise.all([a!.catchUp(), b!.catchUp()]);
+    expect(b!.state).toEqual(a!.state);
 
-    const content = { name: "Panels", charts: [], layout: { rows: [], variables: [] } };
-    const withLayout = { atMs: 3, change: { type: "create", content } } as const;
-    // The member sees the state of a cluster that has agreed on boards, but not on layouts.
-    const mixed = { ...b.state, commandVersion: boardLayoutsSince - 1 };
-    const state = vi.spyOn(ClusterFsm.prototype, "state", "get").mockReturnValue(mixed);
-    const refused = b.boards.propose(withLayout);
+    // The member sees the state of a stored cluster whose command version has yet to be raised.
+    const stored = { ...cluster.nodes.get("b")!.state, commandVersion: 13 };
+    const state = vi.spyOn(ClusterFsm.prototype, "state", "get").mockReturnValue(stored);
+    const refused = b!.propose({ atMs: 3, change: { type: "delete", name: "Shop", revision: 2 } });
     state.mockRestore();
-    await expect(refused).rejects.toThrow("[aborted]");
-    await b.boards.propose(withLayout);
-    await a.boards.catchUp();
-    expect(a.boards.state.boards[0]).toMatchObject(content);
+    await expect(refused).rejects.toThrow("try again in a few seconds");
     expect(cluster.failures).toEqual([]);
   });
 });

@@ -8,7 +8,7 @@ import { blockStart, type Fragment, fragmentFromSamples, MemoryStore, type Write
 import { expect, it, vi } from "vitest";
 import { flood } from "../../../../tools/harness/flood.ts";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
-import type { ClusterNode } from "../src/legacy/cluster-node.ts";
+import type { ClusterMember } from "../src/cluster-member.ts";
 import { PeerClients } from "../src/peers/peer-clients.ts";
 import { type RoutedCluster, Router } from "../src/shared-store/router.ts";
 
@@ -68,7 +68,7 @@ class Brokers implements AsyncDisposable {
       for (const node of nodes.values()) {
         expect(node.state.ring.members).toHaveLength(nodes.size);
         for (const other of nodes.keys())
-          if (other !== node.nodeId) expect(node.healthOf(other)).toBe("alive");
+          if (other !== node.nodeId) expect(node.peers.healthOf(other)).toBe("alive");
       }
     }, waiting);
   }
@@ -100,7 +100,7 @@ class Brokers implements AsyncDisposable {
     await this.store[Symbol.asyncDispose]();
   }
 
-  #wire(node: ClusterNode) {
+  #wire(node: ClusterMember) {
     const { nodeId } = node;
     const { staleRings } = this;
     // A busy machine delays any heartbeat, so the failure detector's verdict counts only for brokers that a test has stopped.
@@ -110,9 +110,12 @@ class Brokers implements AsyncDisposable {
       get state() {
         return { ...node.state, ring: staleRings.get(nodeId) ?? node.state.ring };
       },
-      takesReports: (other) => !this.refusing.has(other) && (isRunning(other) || node.takesReports(other)),
-      silentMsOf: (other) => (isRunning(other) ? 0 : node.silentMsOf(other)),
-      forward: (other, fragments) => node.forward(other, fragments),
+      takesReports: (other) =>
+        !this.refusing.has(other) && (isRunning(other) || node.peers.takesReports(other)),
+      impairmentOf: () => undefined,
+      isExcused: () => false,
+      silentMsOf: (other) => (isRunning(other) ? 0 : node.peers.silentMsOf(other)),
+      forward: (other, fragments) => node.peers.forward(other, fragments),
     };
     const store = { write: (fragments: readonly Fragment[]) => this.store.write(nodeId, fragments) };
     const router = new Router({
@@ -161,7 +164,7 @@ it.concurrent("what one broker sends another is never sent on, whatever ring the
   const fragment = fragmentFromSamples(host, startMs, [
     { name: "up", labels: [], value: 1, kind: Kind.GAUGE, flags: 0 },
   ]);
-  const fates = await brokers.cluster.nodes.get("a")!.forward("b", [fragment]);
+  const fates = await brokers.cluster.nodes.get("a")!.peers.forward("b", [fragment]);
   expect([fates, brokers.store.writers.get(host)]).toEqual([
     [{ status: "stored", durability: "memory", copies: 1 }],
     ["b"],
@@ -214,7 +217,10 @@ it.concurrent("while an owner is gone its reports are stored by others, from the
   // The failure is not detected yet: a stores it instead.
   expect(await brokers.report("a", lost)).toMatchObject({ reportsStored: lost.length, refusals: [] });
   expect(new Set(lost.flatMap((host) => brokers.store.writers.get(host)))).toEqual(new Set(["a"]));
-  await vi.waitFor(() => expect(brokers.cluster.nodes.get("a")!.healthOf("b")).not.toBe("alive"), waiting);
+  await vi.waitFor(
+    () => expect(brokers.cluster.nodes.get("a")!.peers.healthOf("b")).not.toBe("alive"),
+    waiting,
+  );
   brokers.store.writers.clear();
   const { stoodIn } = brokers.routers.get("a")!.counters;
   expect(await brokers.report("a", lost, 2)).toMatchObject({ reportsStored: lost.length });
@@ -258,6 +264,8 @@ it("another broker replaces an owner that stalls, before the forwarding times ou
     nodeId: "a",
     state: emptyClusterState,
     takesReports: () => true,
+    impairmentOf: () => undefined,
+    isExcused: () => false,
     silentMsOf: () => 1_200,
     forward: () => new Promise(() => {}),
   };

@@ -271,8 +271,8 @@ describe("brokers that were standalone", () => {
     // The founder's configured token admits the second broker. It is revoked in the cluster, which then has only adopted tokens.
     const args = [`access.adminToken=mon_${"c".repeat(16)}_${"c".repeat(43)}`];
     const node = await cluster.start(nodeId, { args });
-    if (nodeId === "a") await node.propose({ kind: "revokeToken", id: "c".repeat(16), atMs });
-    return { local, log: node.sharedLog };
+    if (nodeId === "a") await node.consensus.propose({ kind: "revokeToken", id: "c".repeat(16), atMs });
+    return { local, log: node.consensus.sharedLog };
   }
 
   it("bring every part when they form a cluster, and only hosts when they join, until an admin adopts more", async () => {

@@ -1,6 +1,5 @@
 import { type ClusterState, unclearedMembers } from "./state/cluster-state.ts";
 import type { ClusterCommand } from "./state/command.ts";
-import { agreedCommandVersion } from "./state/command-version.ts";
 import { isBeingRemoved } from "./state/membership.ts";
 
 /** What is known about a broker that an operator takes out of the cluster. */
@@ -30,7 +29,6 @@ export function leaveCommands(
     scope === "local" &&
     change === undefined &&
     ring.parameters.replicationFactor > 1 &&
-    agreedCommandVersion(state) > 1 &&
     [...members.values()].every((member) => (member.state === "down") === (member.nodeId === nodeId));
   return [{ kind: isSilent && isRestorable && members.has(nodeId) ? "evict" : "leave", nodeId, atMs }];
 }
@@ -50,9 +48,7 @@ export function removalCommands(
   { state, nodeId, isVoter, isSilent }: DepartureSituation,
   { mayReturn, atMs }: RemovalRequest,
 ): ClusterCommand[] {
-  // `expel` needs command version 2. Before that the broker is only removed, and nothing keeps it from joining again.
-  const kind = mayReturn ? "evict" : agreedCommandVersion(state) < 2 ? "remove" : "expel";
-  const removal: ClusterCommand = { kind, nodeId, atMs };
+  const removal: ClusterCommand = { kind: mayReturn ? "evict" : "expel", nodeId, atMs };
   // The failure detector marks at most a third of the members as down, so an operator's request marks the member itself.
   const markDown: ClusterCommand = { kind: "markDown", nodeId, atMs };
   switch (state.members.get(nodeId)?.state) {

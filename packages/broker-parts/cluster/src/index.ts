@@ -66,11 +66,7 @@ export {
 } from "./formation.ts";
 export {
   type MembershipSituation,
-  /** @deprecated The new name is `MembershipSituation`. */
-  type MembershipSituation as DutySituation,
   nextMembershipChange,
-  /** @deprecated The new name is `nextMembershipChange`. */
-  nextMembershipChange as nextDuty,
 } from "./next-membership-change.ts";
 export { previewRing, type RingPreview, ringOf } from "./ring-preview.ts";
 export { type ConfiguredRing, type IdleSetting, idleSettings } from "./ring-settings.ts";
@@ -100,17 +96,7 @@ export {
 export { type ClusterCommand, type CommandOf, encodeCommand, isCompatible } from "./state/command.ts";
 export {
   agreedCommandVersion,
-  alertRoutingSince,
-  boardExtensionsSince,
-  boardLayoutsSince,
-  columnBackupsSince,
   commandVersion,
-  deletesSince,
-  evictionsRecordedSince,
-  longTermStorageSince,
-  nativeHistogramsSince,
-  operatorsSince,
-  shardByHostSince,
 } from "./state/command-version.ts";
 export type { Member, MemberFacts, MemberState } from "./state/member.ts";
 export { recoveredState, type Survivor } from "./state/recovery.ts";

@@ -7,4 +7,3 @@ export { type Admission, type ElectionLog, HaTracker, type ReplicaWrite } from "
 export { type SeriesWriter, SeriesWriters, seriesWritersMax } from "./ha/series-writers.ts";
 export { pairsAmong, type Sighting, Sightings } from "./ha/sightings.ts";
 export { type Claim, electionLimits } from "./ha/terms.ts";
-export { haElectionsSince } from "./state/command-version.ts";

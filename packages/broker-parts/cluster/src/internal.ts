@@ -1,12 +1,9 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
 
 export { nextAssumedUpgrade, outdatedMembers } from "./outdated-members.ts";
-export { isCompatible } from "./state/command.ts";
 export {
-  authorsSince,
   oldestCommandVersion,
   safeDefaultsSince,
-  zoneQuorumSince,
 } from "./state/command-version.ts";
 export { versionMismatch } from "./state/membership.ts";
 export { isPeerSecretShared } from "./state/peer-secret.ts";

@@ -43,7 +43,7 @@ export interface MembershipSituation {
  * continues where the last one stopped. O(members).
  */
 export function nextMembershipChange(situation: MembershipSituation): ClusterCommand | undefined {
-  // This comes first, because the rules below depend on the agreed command version.
+  // This comes first, because the commands below need a version that a new or stored cluster may lack.
   const raised = raise(situation);
   if (raised !== undefined) return raised;
   const members = [...situation.state.members.values()];
@@ -90,18 +90,14 @@ const replace: Rule = ({ nodeId, state, sinceMs }, situation) => {
   const { scope, ring, change, wishes } = cluster;
   if (scope !== "local" || change !== undefined || wishes.length > 0) return undefined;
   const others = ring.members.filter(({ id }) => id !== nodeId);
-  const isFirstVersion = agreedCommandVersion(cluster) === 1;
   const { replicationFactor } = ring.parameters;
   const isSafe =
     others.length < ring.members.length &&
-    others.length >= (isFirstVersion ? replicatedFrom : replicationFactor) &&
+    others.length >= replicationFactor &&
     replicationFactor > 1 &&
     others.every(({ id }) => isUp(situation, id));
-  return isSafe ? { kind: isFirstVersion ? "remove" : "evict", nodeId, atMs: nowMs } : undefined;
+  return isSafe ? { kind: "evict", nodeId, atMs: nowMs } : undefined;
 };
-
-/** Under command version 1, a ring needs this many members to keep more than one copy. */
-const replicatedFrom = 3;
 
 function isUp({ state, leaderId, healthOf }: MembershipSituation, nodeId: string): boolean {
   return (
@@ -157,7 +153,7 @@ function abortStale(situation: MembershipSituation): ClusterCommand | undefined 
 function restoreCopies(situation: MembershipSituation): ClusterCommand | undefined {
   const { state, nowMs: atMs } = situation;
   const { ring, change, parameters } = state;
-  if (change !== undefined || agreedCommandVersion(state) === 1) return undefined;
+  if (change !== undefined) return undefined;
   const wanted = Math.min(parameters.replicationFactor, ring.members.length);
   const lacksZoneQuorum = state.zoneQuorum === true && ring.zoneQuorum !== true && allowsZoneQuorum(ring);
   const isDue =
@@ -169,9 +165,6 @@ function restoreCopies(situation: MembershipSituation): ClusterCommand | undefin
 
 /** Raises the agreed command version once all members support a newer one. */
 function raise({ state, nowMs: atMs }: MembershipSituation): ClusterCommand | undefined {
-  // Raising queues a ring change with the current parameters, which would undo a pending change of the number of copies.
-  const pending = [state.change?.wish, ...state.wishes];
-  if (pending.some((wish) => wish?.kind === "set" && wish.copies !== undefined)) return undefined;
   const version = commonCommandVersion(state);
   return version > agreedCommandVersion(state) ? { kind: "raiseCommandVersion", version, atMs } : undefined;
 }

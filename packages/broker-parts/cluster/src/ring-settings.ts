@@ -1,5 +1,4 @@
 import type { ClusterState } from "./state/cluster-state.ts";
-import { agreedCommandVersion } from "./state/command-version.ts";
 
 /** The ring settings in a broker's configuration. Keys that are not set are absent. */
 export interface ConfiguredRing {
@@ -29,8 +28,7 @@ export interface IdleSetting {
  */
 export function idleSettings(state: ClusterState, nodeId: string, configured: ConfiguredRing): IdleSetting[] {
   const own = state.ring.members.find(({ id }) => id === nodeId);
-  // Under command version 1 there is no `setRing` command to suggest.
-  if (own === undefined || agreedCommandVersion(state) === 1) return [];
+  if (own === undefined) return [];
   const { copies, weightPercent, zone } = configured;
   const agreedPercent = Math.round(own.weight * 100);
   const settings = [

@@ -14,8 +14,8 @@ function createBrokers() {
     const events: string[] = [];
     const tracker = new HaTracker({
       log: {
-        get groups() {
-          return frozen ?? machine.groups;
+        get state() {
+          return { groups: frozen ?? machine.groups };
         },
         get isCurrent() {
           return frozen === undefined;

@@ -134,12 +134,12 @@ describe("where brokers have stores of their own, a leader", () => {
   };
 
   it("has a broker that is down for long give its share up", () => {
-    expect(nextMembershipChange(seen(four, gone))).toEqual({ kind: "remove", nodeId: "d", atMs: 1_500 });
+    expect(nextMembershipChange(seen(four, gone))).toEqual({ kind: "evict", nodeId: "d", atMs: 1_500 });
   });
 
-  it("does so with one of three, which may come back, once all members know two copies on two", () => {
+  it("does so with one of three, which may come back", () => {
     const update = (nodeId: string): ClusterCommand => {
-      const member = { ...facts(nodeId), version: announcedVersion("0.1.0") };
+      const member = { ...facts(nodeId), version: announcedVersion("0.1.0", 2) };
       return { kind: "update", member, atMs: 1 };
     };
     const raise: ClusterCommand = { kind: "raiseCommandVersion", version: 2, atMs: 1 };
@@ -153,7 +153,7 @@ describe("where brokers have stores of their own, a leader", () => {
   it("leaves it its share for a while, for ever when told so, and where that would leave fewer copies", () => {
     expect(nextMembershipChange(seen(four, { ...gone, nowMs: 1_499 }))).toBeUndefined();
     expect(nextMembershipChange(seen(four, { ...gone, replaceAfterMs: 0 }))).toBeUndefined();
-    expect(nextMembershipChange(seen(local(["a", "b", "d"], down), gone))).toBeUndefined();
+    expect(nextMembershipChange(seen(local(["a", "d"], down), gone))).toBeUndefined();
   });
 
   it("leaves it its share while another is not there, which may have the only other copy", () => {
@@ -214,7 +214,7 @@ describe("where brokers have stores of their own, a leader", () => {
     expect(
       nextMembershipChange(seen(four, { ...gone, nowMs: -month, silentMsOf: silentMsOf(500) })),
     ).toMatchObject({
-      kind: "remove",
+      kind: "evict",
     });
     const leaving = local(["a", "b", "c", "d"], { kind: "leave", nodeId: "b", atMs: 1_000 });
     const marked = applyCommand(leaving, { kind: "markDown", nodeId: "d", atMs: 1_000 });

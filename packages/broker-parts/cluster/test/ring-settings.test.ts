@@ -14,7 +14,7 @@ const member = {
   peerAddress: "a:7401",
   zone: "",
   weight: 1,
-  version: announcedVersion("0.1.0"),
+  version: announcedVersion("0.1.0", 2),
 };
 const parameters = {
   vnodes: 150,

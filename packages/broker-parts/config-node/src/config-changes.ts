@@ -14,12 +14,12 @@ import {
   type VersionsState,
 } from "@mon/config/versions";
 import type { PendingRetentionSchema } from "@mon/proto";
-import type { VersionLog } from "@mon/shared-state/internal";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { type BrokerReport, type ConfigPeers, plainStatus } from "./config-peers.ts";
 import { type Edit, type EditBase, edited, refusal, rollbackEdit } from "./edit.ts";
 import type { LocalConfig } from "./local-config.ts";
 import { ringCommandOf, ringSettingsOf } from "./ring-keys.ts";
+import type { VersionLog } from "./version-log.ts";
 
 type PendingRetentions = readonly MessageInitShape<typeof PendingRetentionSchema>[];
 
@@ -155,7 +155,7 @@ export class ConfigChanges {
       if (cluster !== undefined && ofRing.length > 0) {
         const command = ringCommandOf(wanted, now());
         applyCommand(cluster.state, command);
-        assertKeepsCoverage(cluster.state, command, (nodeId) => cluster.healthOf?.(nodeId));
+        assertKeepsCoverage(cluster.state, command, (nodeId) => cluster.healthOf(nodeId));
       }
     } catch (error) {
       throw error instanceof ClusterRefusal ? refusal([error.message]) : error;

@@ -5,7 +5,7 @@ import { type ConfigVersion, newestOf, type Settings } from "@mon/config/version
 import { type ConfigFileEdit, ConfigFileEditSchema } from "@mon/proto";
 import type { MemberGate } from "@mon/rpc/internal";
 import { addGauge, type Logger, Recurring } from "@mon/runtime";
-import { agreedVersions, type VersionLog } from "@mon/shared-state/internal";
+import type { SharedLog } from "@mon/shared-state/internal";
 import { ConfigChanges, type PreviewRetention } from "./config-changes.ts";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { ConfigFileWatch } from "./config-file-watch.ts";
@@ -14,6 +14,7 @@ import { type ConfigService, createConfigService } from "./config-service.ts";
 import { FileEditLog } from "./file-edit-log.ts";
 import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
 import { SettingsBackup } from "./settings-backup.ts";
+import { openVersions, type VersionLog } from "./version-log.ts";
 import { VersionReconciler } from "./version-reconciler.ts";
 
 /** What the configuration needs of the broker that it runs in. */
@@ -21,8 +22,8 @@ export interface ConfigNodeDeps {
   readonly local: LocalConfig;
   /** Undefined for a standalone broker. */
   readonly cluster: ConfigCluster | undefined;
-  /** Default: the versions of `cluster`, or else those in the data directory. */
-  readonly versions?: VersionLog;
+  /** Has the versions: the log of the cluster, or that in the data directory. */
+  readonly log: SharedLog;
   readonly configure: Configure;
   /** Called after each attempt to apply the newest version, when {@link ConfigNode.isSettled} may have changed. */
   readonly reconciled?: () => void;
@@ -74,7 +75,7 @@ export class ConfigNode {
     this.#deps = deps;
     const { local, cluster, now, previewRetention = async () => [] } = deps;
     const { nodeId } = local.started.config;
-    const log = deps.versions ?? cluster?.configVersions ?? agreedVersions(local.log);
+    const log = openVersions(deps.log);
     this.#log = log;
     this.#editLog = new FileEditLog(local, deps.logger);
     this.#reconciler = new VersionReconciler({
@@ -175,7 +176,7 @@ export class ConfigNode {
     if (this.#fileWatch !== undefined) this.#watching.wake();
     await this.#until(() => this.#reconciler.isCaughtUp, catchUpMs);
     // An edit of the file from before the start may be waiting for the disk.
-    await agreedVersions(this.#deps.local.log).catchUp();
+    await openVersions(this.#deps.local.log).catchUp();
   }
 
   /** Stops scheduling work. A round that is waiting for a majority ends when the log is closed. */

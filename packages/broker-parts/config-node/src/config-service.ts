@@ -11,12 +11,12 @@ import type {
   ConfigVersionSchema,
 } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
-import type { VersionLog } from "@mon/shared-state/internal";
 import type { ChangeOptions, ChangeOutcome, ConfigChanges } from "./config-changes.ts";
 import type { ConfigCluster } from "./config-cluster.ts";
 import type { BrokerReport, ConfigPeers } from "./config-peers.ts";
 import type { Loaded, LocalConfig } from "./local-config.ts";
 import { ringSettingsOf } from "./ring-keys.ts";
+import type { VersionLog } from "./version-log.ts";
 
 /** The methods of `mon.v1.AdminService` that are about the configuration. */
 export type ConfigService = Pick<

@@ -1,8 +1,8 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { newestOf, type Settings } from "@mon/config/versions";
-import type { VersionLog } from "@mon/shared-state/internal";
 import { decodeSettings, settingsCollection } from "@mon/shared-state/internal";
 import type { ConfigChanges } from "./config-changes.ts";
+import type { VersionLog } from "./version-log.ts";
 
 interface RestoreOptions {
   readonly dryRun: boolean;

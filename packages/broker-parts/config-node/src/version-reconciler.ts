@@ -8,11 +8,11 @@ import {
   type VersionsCommand,
 } from "@mon/config/versions";
 import type { Logger } from "@mon/runtime";
-import type { VersionLog } from "@mon/shared-state/internal";
 import { additionsOf, type ConfigCommand, type ConfigState, configPart } from "@mon/shared-state/internal";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
 import { ringCommandOf } from "./ring-keys.ts";
+import type { VersionLog } from "./version-log.ts";
 
 /** The defaults that earlier releases had. The change of a default is not an edit, and must not undo `monctl config set`. */
 const formerDefaults: Settings = {

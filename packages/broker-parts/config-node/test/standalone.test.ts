@@ -38,6 +38,7 @@ async function start(directory: string, text?: string) {
   const node = new ConfigNode({
     local,
     cluster: undefined,
+    log: local.log,
     logger,
     now: () => broker.nowMs,
     configure({ config }) {

@@ -3,11 +3,8 @@ import type { ClusterState } from "@mon/cluster";
 import type { HostRecord, HostsCommand } from "@mon/hostmgr/hosts";
 import type { HostPeerService, ScanPeerService } from "@mon/proto";
 
-type FullClient = Client<typeof HostPeerService>;
-
-/** A client of another broker's host service. One that was generated from an older schema cannot list rejections. */
-export type HostPeerClient = Omit<FullClient, "listOwnRejections"> &
-  Partial<Pick<FullClient, "listOwnRejections">>;
+/** A client of another broker's host service. */
+export type HostPeerClient = Client<typeof HostPeerService>;
 
 /** What this package needs of the cluster that the broker is a member of. */
 export interface HostCluster {

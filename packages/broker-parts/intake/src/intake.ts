@@ -73,8 +73,6 @@ export interface IntakeDeps {
   readonly store: Appender;
   /** Whether fragments may have columns now. If so, the routes and the callbacks must handle them. Default false. */
   readonly allowsColumns?: (() => boolean) | undefined;
-  /** Whether native histograms may be stored. While that is `pending`, senders are asked to retry. Default true. */
-  readonly allowsHistograms?: (() => boolean | "pending") | undefined;
   readonly clock: Clock;
   /** Called with newly submitted fragments, before they are written. It must not throw or retain their bytes. */
   readonly received?: (fragments: readonly Fragment[]) => void;
@@ -364,7 +362,6 @@ export class Intake {
     // Histograms are counted and logged here, instead of each of their parts.
     const ofParts = { ...protocol, isCounted: false, counters: undefined };
     const outcome = await submitHistograms(series, {
-      isAllowed: this.#deps.allowsHistograms?.() ?? true,
       bucketsMax: reader.rules.histogramBucketsMax ?? histogramBucketsMax,
       submit: (tables) =>
         this.#submitTables(ofParts, reader, tables, { ...options, conflictCheck: sender?.conflictCheck }),

@@ -37,14 +37,8 @@ export type { LostData } from "./lost-data.ts";
 export { OwnPart } from "./own-part.ts";
 export {
   PartitionHandoff,
-  /** @deprecated The new name is `PartitionHandoff`. */
-  PartitionHandoff as Surrender,
   type PartitionHandoffDeps,
-  /** @deprecated The new name is `PartitionHandoffDeps`. */
-  type PartitionHandoffDeps as SurrenderDeps,
   type PartitionHandoffOptions,
-  /** @deprecated The new name is `PartitionHandoffOptions`. */
-  type PartitionHandoffOptions as SurrenderOptions,
   type SweepResult,
 } from "./partition-handoff.ts";
 export type {
@@ -86,11 +80,7 @@ export {
 } from "./repair.ts";
 export { ReplicaServer, type ReplicaServerDeps, type ReplicaServerOptions } from "./replica-server.ts";
 export type { Removal, ReplicaStore } from "./replica-store.ts";
-export {
-  RingView,
-  /** @deprecated The new name is `RingView`. */
-  RingView as RingBook,
-} from "./ring-view.ts";
+export { RingView } from "./ring-view.ts";
 export { epochOf, type Rings } from "./rings.ts";
 export { type Holders, Placement, Topology } from "./topology.ts";
 export { UnderReplicated } from "./under-replicated.ts";

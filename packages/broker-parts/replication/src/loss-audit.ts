@@ -10,22 +10,20 @@ import {
   remainingLoss,
 } from "@mon/store/internal";
 import { areInCoveredZone } from "./completeness.ts";
-import type { Copier } from "./copier.ts";
-import { ReplicationError } from "./errors.ts";
 import type { HandOverAudit } from "./hand-over.ts";
 import { isGone, oldHolders } from "./old-holders.ts";
 import type { PartitionHandoff } from "./partition-handoff.ts";
 import type { RepairAudit } from "./repair.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 import type { RingView } from "./ring-view.ts";
-import { epochOf, type Rings } from "./rings.ts";
+import type { Rings } from "./rings.ts";
 import { Placement, Topology } from "./topology.ts";
 
 /** This broker's loss records, and the way to those of other members. */
 export interface ClusterLosses {
   readonly ledger: LossLedger;
-  /** Merges the ledgers of this broker and a member, which first records what its store has found. Never rejects. */
-  exchangeWith(nodeId: string): Promise<"exchanged" | "unsupported" | "failed">;
+  /** Merges the ledgers of this broker and a member, which first records what its store has found. Resolves to whether it responded. */
+  exchangeWith(nodeId: string): Promise<boolean>;
   /** Records a loss if the local store is older than the reachable members have seen it. Never rejects. */
   checkForRollback?(signal: AbortSignal): Promise<void>;
 }
@@ -35,7 +33,6 @@ export interface LossAuditDeps {
   readonly losses: ClusterLosses;
   readonly store: Pick<ReplicaStore, "partitions">;
   readonly book: RingView;
-  readonly copier: Pick<Copier, "ask">;
   readonly handoff: Pick<PartitionHandoff, "share">;
   readonly clusterTimeMs: () => number;
   /** In a cluster of two, returns since when the other member may have the only copy of new samples. */
@@ -65,7 +62,7 @@ export class LossAudit implements HandOverAudit, RepairAudit {
     const holders = [...oldHolders(rings)];
     const gone = holders.filter((id) => id !== nodeId && change !== undefined && isGone(rings, change, id));
     const present = holders.filter((id) => !gone.includes(id));
-    const { silent, lostCopies } = await this.#survey(present, epochOf(rings));
+    const { silent, lostCopies } = await this.#survey(present);
     const { quorum } = new Placement(rings.ring);
     const coverage = new Topology(rings).allHolders();
     const isLoss = (ids: readonly string[]): boolean =>
@@ -121,7 +118,7 @@ export class LossAudit implements HandOverAudit, RepairAudit {
   }
 
   async unreliableHolders(rings: Rings): Promise<readonly string[]> {
-    const { silent, lostCopies } = await this.#survey([...oldHolders(rings)], epochOf(rings));
+    const { silent, lostCopies } = await this.#survey([...oldHolders(rings)]);
     return [...silent, ...lostCopies.map(brokerOf)];
   }
 
@@ -168,45 +165,20 @@ export class LossAudit implements HandOverAudit, RepairAudit {
   }
 
   /** Collects the losses of the stores of some members. */
-  async #survey(
-    nodeIds: readonly string[],
-    epoch: number,
-  ): Promise<{ silent: string[]; lostCopies: Loss[] }> {
+  async #survey(nodeIds: readonly string[]): Promise<{ silent: string[]; lostCopies: Loss[] }> {
     const { nodeId, losses } = this.#deps;
     const silent: string[] = [];
-    const unrecorded: Loss[] = [];
     await losses.ledger.refresh();
     const asking = nodeIds
       .filter((id) => id !== nodeId)
       .map(async (id) => {
-        const outcome = await losses.exchangeWith(id);
-        if (outcome === "failed") silent.push(id);
-        if (outcome === "unsupported") unrecorded.push(...(await this.#lossesWithoutLedger(id, epoch)));
+        if (!(await losses.exchangeWith(id))) silent.push(id);
       });
     await Promise.all(asking);
     const recorded = losses.ledger.open.filter(
       (one) => one.scope === "copy" && nodeIds.includes(brokerOf(one)),
     );
-    return { silent, lostCopies: [...recorded, ...unrecorded] };
-  }
-
-  /** Asks a member of an earlier release. Those with segments list time ranges, and older ones cannot list anything. */
-  async #lossesWithoutLedger(brokerId: string, epoch: number): Promise<Loss[]> {
-    const { copier, clusterTimeMs } = this.#deps;
-    const ranges = await copier
-      .ask(brokerId, async (peer) => (await peer.losses?.({ epoch })) ?? { status: "ok", epoch, value: [] })
-      .catch((error: unknown) => {
-        if (!(error instanceof ReplicationError) || error.code === "REPLICATION_WRONG_EPOCH") throw error;
-        return [];
-      });
-    return ranges
-      .filter(({ startMs, endMs }) => startMs <= endMs)
-      .map(({ startMs, endMs }) => ({
-        id: lossId(brokerId, epoch, startMs, endMs),
-        ...describeRange("the store is damaged", { startMs, endMs: endMs + blockMs - 1 }),
-        copies: [{ brokerId, storeId: "", lastWriteMs: clusterTimeMs() }],
-        copiesNeeded: 1,
-      }));
+    return { silent, lostCopies: recorded };
   }
 }
 

@@ -256,8 +256,7 @@ export class PartitionHandoff {
 
 /**
  * Whether the current ring has fewer copies than are configured and than its members could hold. This happens in a cluster of two
- * that still uses version 1 of the cluster commands. Surplus copies are kept then, because they are needed again once all members
- * are upgraded.
+ * that was stored with version 1 of the cluster commands. Surplus copies are kept then, because the next ring needs them.
  */
 function hasTooFewCopies({ ring, parameters }: Rings): boolean {
   const wanted = Math.min(parameters?.replicationFactor ?? 0, ring.members.length);

@@ -40,7 +40,7 @@ export interface ReplicaServerDeps {
   readonly clock: Clock;
   /** Is told of every write. */
   readonly foreign?: ForeignPartitions | undefined;
-  /** These losses are reported like those of the store, for callers that have not received the records or run an earlier release. */
+  /** These losses are reported like those of the store, for callers that have not received the records. */
   readonly lostData?: LostData | undefined;
   /** Yields to the event loop while checksums are computed. Without it, only microtasks run in between. */
   readonly breathe?: () => Promise<void>;

@@ -188,11 +188,6 @@ export class Topology {
     return this.#union(({ ring }) => ring.members.map(({ id }) => id));
   }
 
-  /** @deprecated The new name is {@link allHolders}. */
-  everybody(): Holders {
-    return this.allHolders();
-  }
-
   #union(membersOf: (placement: Placement) => readonly string[]): Holders {
     const nodeIds = new Set<string>();
     let quorum = Number.POSITIVE_INFINITY;

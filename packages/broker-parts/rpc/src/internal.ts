@@ -7,7 +7,6 @@ export {
   type PeerCluster,
   type PeerFailure,
   type Peers,
-  peerFailure,
   peersOf,
 } from "./peer-calls.ts";
 export { type MemberGate, servePeers } from "./peer-service.ts";

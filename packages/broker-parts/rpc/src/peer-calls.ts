@@ -1,5 +1,5 @@
 import type { DescService } from "@bufbuild/protobuf";
-import { type CallOptions, type Client, Code, ConnectError } from "@connectrpc/connect";
+import { type CallOptions, type Client, ConnectError } from "@connectrpc/connect";
 
 /** The members of a cluster, and their clients for one service. */
 export interface PeerCluster<Service extends DescService> {
@@ -21,8 +21,6 @@ export interface Peers<Peer> {
 /** Why a call to a member failed. */
 export interface PeerFailure {
   readonly peerId: string;
-  /** Whether the member's release lacks the method. */
-  readonly isOlderRelease: boolean;
   readonly reason: string;
 }
 
@@ -73,12 +71,11 @@ export async function callPeers<Peer, T>(
   };
 }
 
-export function peerFailure(peerId: string, error: unknown): PeerFailure {
-  const { code, rawMessage } = ConnectError.from(error);
-  return { peerId, isOlderRelease: code === Code.Unimplemented, reason: rawMessage };
+function peerFailure(peerId: string, error: unknown): PeerFailure {
+  return { peerId, reason: ConnectError.from(error).rawMessage };
 }
 
 /** Returns a sentence that tells users why a result is incomplete. */
-export function describePeerFailure({ peerId, isOlderRelease, reason }: PeerFailure): string {
-  return `${peerId} ${isOlderRelease ? "runs an older release: finish the upgrade" : `did not respond: ${reason}`}`;
+export function describePeerFailure({ peerId, reason }: PeerFailure): string {
+  return `${peerId} did not respond: ${reason}`;
 }

@@ -4,17 +4,12 @@
  * @packageDocumentation
  */
 
-export type { BoardStore } from "@mon/shared-state/internal";
 export { AccessControl } from "./access/access-control.ts";
 export { createAccessService } from "./access/access-service.ts";
 export { createBoardService } from "./boards/board-service.ts";
 export { certificateFactsOf } from "./health/certificate-facts.ts";
 export { clusterFactsOf } from "./health/cluster-facts.ts";
 export { httpRoutes } from "./http-routes.ts";
-export { BoardBackup, BoardFile } from "./legacy/boards.ts";
-export { ClockCheck, ClockWatch, Senders } from "./legacy/clock.ts";
-export { addProtocolMetrics, ProtocolActivity } from "./legacy/protocol-activity.ts";
-export { rehearseQuery } from "./legacy/query-rehearsal.ts";
 export { Lifecycle } from "./lifecycle.ts";
 export { MetricDescriptions } from "./metric-metadata/metric-descriptions.ts";
 export { BrokerAvailability } from "./observe/broker-availability.ts";

@@ -253,18 +253,7 @@ describe("native histograms", () => {
     expect([warnings, (await store.stats()).series]).toEqual([[], 5]);
   });
 
-  it("are rejected until the cluster allows them, and refused where a retry may store them", async () => {
-    const early = await open({}, { allowsHistograms: () => false });
-    expect(await early.write(at(0, small))).toMatchObject({
-      stored: 0,
-      rejections: [{ reason: "native_histogram" }],
-    });
-    const joining = await open({}, { allowsHistograms: () => "pending" });
-    expect(await joining.write(at(0, small))).toEqual({
-      stored: 0,
-      rejections: [],
-      refusal: expect.stringContaining("yet"),
-    });
+  it("are refused where a retry may store them", async () => {
     const unavailable = await open({}, { refusal: () => "the disk is full" });
     expect(await unavailable.write(at(0, small))).toEqual({
       stored: 0,

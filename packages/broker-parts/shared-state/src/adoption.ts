@@ -10,8 +10,6 @@ interface AdoptionDeps {
   readonly nodeId: string;
   readonly local: LocalLog;
   readonly log: SharedLog;
-  /** Called with the version of each command before it is proposed. */
-  readonly requireVersion: (version: number) => Promise<void>;
   readonly now: () => number;
   readonly logger: Pick<Logger, "info" | "warn">;
 }
@@ -23,7 +21,7 @@ interface AdoptionDeps {
  * @throws {RaftError} if the cluster does not commit; any error about an essential file. Other files that fail stay for `monctl adopt`.
  */
 export async function adoptOwnFiles(occasion: "forming" | "joining", deps: AdoptionDeps): Promise<void> {
-  const { nodeId, local, log, requireVersion, now, logger } = deps;
+  const { nodeId, local, log, now, logger } = deps;
   for (const part of sharedParts.filter(({ onJoin }) => occasion === "forming" || onJoin === "adopt")) {
     const file = local.pathOf(part.file.name);
     if (file === undefined || !existsSync(file)) continue;
@@ -32,10 +30,7 @@ export async function adoptOwnFiles(occasion: "forming" | "joining", deps: Adopt
     try {
       const { state } = local.open(part);
       const additions = additionsOf(part.collections, { nodeId, state }, target.state, now());
-      for (const { command } of additions) {
-        await requireVersion(part.sinceOf?.(command) ?? part.since);
-        await target.propose(command);
-      }
+      for (const { command } of additions) await target.propose(command);
       if (part.file.essential === undefined && existsSync(file)) setAside(file, "adopted");
       logger.info(
         { file, items: additions.flatMap(({ items }) => items).length },

@@ -19,6 +19,7 @@ export {
   decodeSettings,
   settingsCollection,
 } from "./parts/config.ts";
+export { electionsPart } from "./parts/elections.ts";
 export {
   externalLabelsPart,
   type LabelPairs,
@@ -30,12 +31,3 @@ export { type LabelChange, labelChangePart } from "./parts/label-change.ts";
 export { type TokenCommand, tokensPart } from "./parts/tokens.ts";
 export { replicatedParts, scalingPart, sharedParts } from "./parts.ts";
 export { type UnusedFile, UnusedFiles } from "./unused-files.ts";
-export {
-  type AgreedAlerts,
-  agreedAlerts,
-  agreedBoards,
-  agreedElections,
-  agreedVersions,
-  type BoardStore,
-  type VersionLog,
-} from "./views.ts";

@@ -12,10 +12,6 @@ export interface ReplicatedPart<Machine extends FSM<PartOutcome>, Command, Chang
    * previous part. Nothing of the part is written until all members support that version and have agreed on it.
    */
   readonly since: number;
-  /** Returns the version that introduced a command, if that is later than {@link since}. */
-  sinceOf?(command: Command): number | undefined;
-  /** Encodes a command without its author, which members before `authorsSince` would drop from their state. */
-  encodeWithoutAuthor?(command: Command): Uint8Array;
   /**
    * Creates an empty state machine. Restoring a snapshot without chunks must empty it again, because such a snapshot predates the
    * part.

@@ -3,7 +3,7 @@ import { alertsPart } from "../src/parts/alerts.ts";
 import { boardsPart } from "../src/parts/boards.ts";
 import { tokensPart } from "../src/parts/tokens.ts";
 
-it("has commands without authors for older members, and keeps authors in its files", () => {
+it("keeps authors in its files", () => {
   const rules = { atMs: 5, change: { type: "putRules", name: "a", text: "", changedBy: "ann" } } as const;
   const board = {
     atMs: 5,
@@ -14,12 +14,6 @@ it("has commands without authors for older members, and keeps authors in its fil
   const boards = boardsPart.create(() => {}).state;
   const textOf = <State>(part: { file: { encode(state: State): Iterable<string> } }, state: State) =>
     [...part.file.encode(state)].join("");
-  expect(alertsPart.encodeWithoutAuthor!(rules)).toEqual(
-    alertsPart.encode({ atMs: 5, change: { type: "putRules", name: "a", text: "" } }),
-  );
-  expect(boardsPart.encodeWithoutAuthor!(board)).toEqual(
-    boardsPart.encode({ atMs: 5, change: board.change }),
-  );
   const saved = [
     textOf(alertsPart, alertsPart.apply(alerts, rules)),
     textOf(boardsPart, boardsPart.apply(boards, board)),

@@ -1,8 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { expect, it } from "vitest";
 import {
-  agreedAlerts,
-  agreedBoards,
   alertsPart,
   answered,
   backupOf,
@@ -27,21 +25,6 @@ it("a cluster call blames its caller for a malformed command, but not for a prog
     code: Code.InvalidArgument,
   });
   await expect(answered(bug)).rejects.toMatchObject(unconverted);
-});
-
-it("a programming error is not taken for a concurrent change of a board", async () => {
-  const change = { type: "delete", name: "web", revision: 1 } as const;
-  await expect(agreedBoards(brokenLog).propose({ atMs: 0, change })).rejects.toMatchObject(unconverted);
-});
-
-it("the agreed alerts throw a RangeError only for a refusal", async () => {
-  const change = { type: "removeRules", name: "missing" } as const;
-  await expect(agreedAlerts(new LocalLog(() => undefined), () => 0).propose(change)).rejects.toThrow(
-    RangeError,
-  );
-  await expect(agreedAlerts(brokenLog, () => 0).propose(change)).rejects.toMatchObject({
-    code: Code.Internal,
-  });
 });
 
 it("a restore blames its caller for a malformed document, but not for a programming error", async () => {

@@ -6,7 +6,6 @@ import {
   dataRetentionOf,
   hasSelectors,
   hostRetentionOf,
-  longestOf,
   type RetentionPolicy,
   seriesRetentionOf,
 } from "./grace/policy.ts";
@@ -23,8 +22,7 @@ export class Retention {
   /** The values of the keys that are not set. */
   #inherited = firstPolicy;
   #held: readonly RetentionPolicy[] = [];
-  #areRulesDeferred = false;
-  /** The configured policy, then the held ones and, while the rules are deferred, one that keeps all series. */
+  /** The configured policy, then the held ones. */
   #policies: readonly RetentionPolicy[];
   #bySeries: SeriesRetention | undefined;
   #expiry: Expiry | undefined;
@@ -49,17 +47,8 @@ export class Retention {
     this.#update();
   }
 
-  /** While the rules are deferred, every series has the longest retention. @returns whether the state has changed */
-  deferRules(areDeferred: boolean): boolean {
-    if (areDeferred === this.#areRulesDeferred) return false;
-    this.#areRulesDeferred = areDeferred;
-    this.#update();
-    return true;
-  }
-
   #update(): void {
     const policies = [policyOf(this.#config, this.#inherited), ...this.#held];
-    if (this.#areRulesDeferred) policies.push(longestOf(policies));
     if (isDeepStrictEqual(policies, this.#policies)) return;
     this.#policies = policies;
     this.#bySeries = undefined;

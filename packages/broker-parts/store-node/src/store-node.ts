@@ -2,7 +2,6 @@ import { join } from "node:path";
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import { openBackupStorage } from "@mon/backup-storage";
 import type { Clock } from "@mon/base";
-import { agreedCommandVersion, longTermStorageSince } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { AdminService } from "@mon/proto";
 import type { BrokerIdentity } from "@mon/rpc";
@@ -280,9 +279,7 @@ export class StoreNode {
 
   /** Human-readable warnings that need an operator's attention. */
   get warnings(): readonly string[] {
-    const waiting =
-      "store.retentionRules are not in force until every broker is upgraded, and older brokers may delete what the rules keep";
-    return [...(this.#deps.migrations?.warnings ?? []), ...(this.#awaitsUpgrade ? [waiting] : [])];
+    return this.#deps.migrations?.warnings ?? [];
   }
 
   /** Undefined unless the last scheduled backup failed or is incomplete. */
@@ -375,12 +372,11 @@ export class StoreNode {
     };
   }
 
-  /** Brings the expiry up to date with the clock, the configuration and the cluster's version. This also happens every second. */
+  /** Brings the expiry up to date with the clock and the configuration. This also happens every second. */
   advanceExpiry(): void {
-    const { clock, clockProblem, contentChanged, retentionChanged } = this.#deps;
-    if (this.retention.deferRules(this.#awaitsUpgrade)) retentionChanged?.();
+    const { clock, clockProblem, contentChanged } = this.#deps;
     // The expiry may have been computed before the clock was known to be wrong.
-    if (!this.#needsExpiry || this.#awaitsUpgrade || clockProblem() !== undefined) this.retention.suspend();
+    if (!this.#needsExpiry || clockProblem() !== undefined) this.retention.suspend();
     else if (this.#mayDelete && this.retention.advance(clock.now())) {
       // A report that has expired must not count as a duplicate if it is sent again under a longer retention.
       contentChanged();
@@ -418,14 +414,6 @@ export class StoreNode {
   /** Whether the rules need an expiry. Redis applies those for whole hosts through the expiry of its keys. */
   get #needsExpiry(): boolean {
     return this.redis === undefined ? this.retention.hasRules : this.retention.hasSelectors;
-  }
-
-  /** Whether the rules need an expiry that some member does not support. */
-  get #awaitsUpgrade(): boolean {
-    const { cluster } = this.#deps;
-    return (
-      this.#needsExpiry && cluster !== undefined && agreedCommandVersion(cluster.state) < longTermStorageSince
-    );
   }
 
   #graceNode(): GraceNode {

@@ -1,7 +1,7 @@
 import { copyFile, mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Code, ConnectError, createClient, createRouterTransport } from "@connectrpc/connect";
-import { longTermStorageSince, type Member } from "@mon/cluster";
+import type { Member } from "@mon/cluster";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import { AdminService } from "@mon/proto";
 import { systemClock } from "@mon/runtime";
@@ -39,7 +39,6 @@ class Site {
   readonly members = new Map<string, StoreNode | undefined>();
   aheadMs = 0;
   isSettled = true;
-  commandVersion = longTermStorageSince;
   clockProblem: string | undefined;
 
   constructor(kind: "level" | "redis") {
@@ -58,11 +57,9 @@ class Site {
 
   get cluster(): GraceCluster {
     const { members } = this;
-    const version = (): number => this.commandVersion;
     return {
       get state() {
         return {
-          commandVersion: version(),
           members: new Map(
             [...members.keys()].map((nodeId) => [nodeId, { nodeId, state: "active" } as Member]),
           ),
@@ -399,17 +396,12 @@ describe("the grace period", () => {
   });
 });
 
-it("applies selector rules only while all members support them and the clock is trusted", async () => {
+it("applies selector rules only while the clock is trusted", async () => {
   const site = new Site("level");
   site.members.set("a", undefined);
-  site.commandVersion = longTermStorageSince - 1;
   await using broker = await site.start("a", "store.retentionRules=[{ match: t, retentionMs: 2d }]");
   const { node } = broker;
   await broker.pending();
-  expect(node.retention.expiry).toBeUndefined();
-  expect(node.warnings).toEqual([expect.stringContaining("until every broker is upgraded")]);
-  expect(node.retention.bySeries.of("web-1", { name: "t", labels: [] })).toBe(7 * day);
-  site.commandVersion = longTermStorageSince;
   await expect.poll(() => node.retention.expiry, waiting).toBeDefined();
   expect(node.warnings).toEqual([]);
   expect(node.retention.bySeries.of("web-1", { name: "t", labels: [] })).toBe(2 * day);

@@ -193,7 +193,7 @@ export class EvaluationCoordinator {
     const candidateOf = (id: string, state: EvaluatorState): Candidate => ({
       nodeId: id,
       state: state === EvaluatorState.HOLDING && !needsStore ? EvaluatorState.READY : state,
-      isImpaired: cluster.impairmentOf?.(id) !== undefined,
+      isImpaired: cluster.impairmentOf(id) !== undefined,
     });
     this.#peers.followMembers();
     const others = this.#peers.reachable

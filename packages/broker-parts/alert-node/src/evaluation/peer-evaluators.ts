@@ -41,7 +41,7 @@ export class PeerEvaluators {
     const nowMs = this.#monotonicNow();
     return [...this.#peers.values()].filter(
       ({ nodeId, askedAtMs }) =>
-        Math.max(nowMs - askedAtMs, this.#cluster?.silentMsOf?.(nodeId) ?? 0) < downAfterMs,
+        Math.max(nowMs - askedAtMs, this.#cluster?.silentMsOf(nodeId) ?? 0) < downAfterMs,
     );
   }
 
@@ -87,9 +87,11 @@ function peerFrom(
   response: SyncAlertsResponse | undefined,
   askedAtMs: number,
 ): PeerEvaluator {
-  const { status, evaluator } = response ?? {};
-  // Version 0.3 reports no state, but it lists its integrations only once it evaluates rules.
-  const implied = status?.integrations.length ? EvaluatorState.READY : EvaluatorState.STARTING;
-  const { state = implied, groups = [], problems = [], partialRules = 0 } = evaluator ?? {};
+  const {
+    state = EvaluatorState.STARTING,
+    groups = [],
+    problems = [],
+    partialRules = 0,
+  } = response?.evaluator ?? {};
   return { nodeId, state, groups: new Set(groups), problems, partialRules, askedAtMs };
 }

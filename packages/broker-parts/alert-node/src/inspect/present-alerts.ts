@@ -16,10 +16,7 @@ import { identityOf } from "./history-message.ts";
 
 const previewedMax = 100;
 
-/**
- * Adds the fingerprint and host id to each alert. The broker that serves the call does this, because older peers send
- * neither.
- */
+/** Adds the fingerprint and host id to each alert, which peers do not send. */
 export function identifiedGroups(given: readonly GroupMessage[]): RuleGroup[] {
   const groups = given.map((group) => create(RuleGroupSchema, group));
   for (const alert of groups.flatMap(({ rules }) => rules).flatMap(({ alerts }) => alerts)) identify(alert);

@@ -98,10 +98,7 @@ export class PostedAlerts {
       { timeoutMs: shareMsMax, signal: AbortSignal.timeout(shareMsMax) },
       async (peer, { options }) => {
         for (let i = 0; i < messages.length; i += alertsPerMessage)
-          await peer.sharePostedAlerts?.(
-            { nodeId, alerts: messages.slice(i, i + alertsPerMessage) },
-            options,
-          );
+          await peer.sharePostedAlerts({ nodeId, alerts: messages.slice(i, i + alertsPerMessage) }, options);
       },
     );
     this.#ends.shared(alerts, { reached: responses.length, others: responses.length + failures.length });

@@ -169,7 +169,7 @@ export class AlertExchange {
     const posts: PostedAlert[] = [];
     const responded = this.#deps.coordinator.asking(id);
     let last: SyncAlertsResponse | undefined;
-    for await (const part of peer.syncAlerts?.(request, options) ?? []) {
+    for await (const part of peer.syncAlerts(request, options)) {
       alerts.push(...sharedAlertsFrom(part.alerts));
       entries.push(...entriesFrom(part.entries));
       posts.push(...postedAlertsFrom(part.postedAlerts));

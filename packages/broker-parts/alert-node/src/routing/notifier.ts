@@ -222,9 +222,7 @@ export class Notifier {
     if (cluster === undefined) return 0;
     // The other brokers still send this one's share until they learn that it has started.
     if (nowMs - this.#sendingSinceMs! < exchangeDelayMs) return Number.POSITIVE_INFINITY;
-    if (!message.hasPosted) return standbyMsOf(nodeId, peers, message);
-    const upgraded = peers.filter(({ cursor }) => cursor.postedRevision !== undefined);
-    return standbyMsOf(nodeId, upgraded, message);
+    return standbyMsOf(nodeId, peers, message);
   }
 
   async #open(): Promise<void> {

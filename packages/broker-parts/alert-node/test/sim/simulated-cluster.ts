@@ -10,6 +10,7 @@ import {
 import type { LogEntry } from "@mon/alerts/internal/routing";
 import type { Clock } from "@mon/base";
 import { SyncAlertsRequestSchema } from "@mon/proto";
+import type { SharedLog } from "@mon/shared-state/internal";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import { vi } from "vitest";
@@ -104,7 +105,7 @@ export class SimulatedCluster {
       ...this.#storageOf(nodeId, isAlive),
       config: { ...configOf({ ...settings, groupIntervalMs: this.#groupIntervalMs }), nodeId },
       cluster: this.#clusterOf(nodeId),
-      file: undefined,
+      log: this.#log(),
       // By default queries yield according to the real time that they have used.
       evaluate: async ({ source, missing }, query, atMs) => ({
         ...(await queryVector(source, query, atMs)),
@@ -188,9 +189,18 @@ export class SimulatedCluster {
     };
   }
 
+  /** All brokers share one state machine, so a change is known everywhere at once. */
+  #log(): SharedLog {
+    const part = {
+      state: this.#machine,
+      propose: async ({ change }: { change: AlertsChange | AcknowledgementChange }) => this.agree(change),
+      subscribe: (known: () => void) => known(),
+    };
+    return { open: () => part } as unknown as SharedLog;
+  }
+
   #clusterOf(nodeId: string): AlertCluster {
     const { brokers } = this.setup;
-    const propose = async (change: AlertsChange | AcknowledgementChange): Promise<void> => this.agree(change);
     const cluster = {
       state: {
         members: new Map(brokers.map((id) => [id, { nodeId: id, state: "active" }])),
@@ -203,12 +213,8 @@ export class SimulatedCluster {
             this.#running.get(id)!.syncAlerts(create(SyncAlertsRequestSchema, request), {}),
         };
       },
-      alerts: {
-        machine: this.#machine,
-        propose,
-        proposeAcknowledgement: propose,
-        subscribe: (known: () => void) => known(),
-      },
+      silentMsOf: () => undefined,
+      impairmentOf: () => undefined,
     };
     // Only these parts of a cluster are used.
     return cluster as unknown as AlertCluster;

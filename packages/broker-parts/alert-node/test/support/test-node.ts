@@ -9,6 +9,7 @@ import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import type { Outcome, PlainLabel, PlainReport } from "@mon/intake";
 import { Labels } from "@mon/promql";
 import { AlertService, type RuleGroup } from "@mon/proto";
+import { LocalLog } from "@mon/shared-state/internal";
 import { noInstance } from "@mon/store";
 import { pino } from "pino";
 import { Registry } from "prom-client";
@@ -56,7 +57,7 @@ export class TestNode {
     this.node = new AlertNode({
       config: configOf(this.#settings),
       cluster: undefined,
-      file: undefined,
+      log: new LocalLog(() => undefined),
       metrics: this.metrics,
       clock: this.clock,
       draining: new AbortController().signal,

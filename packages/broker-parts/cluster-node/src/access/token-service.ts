@@ -6,16 +6,15 @@ import {
   everyHost,
   type JoinToken,
   roleNameOf,
+  type TokenState,
   tokenIdBytes,
   tokenSecretBytes,
 } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import { AccessRole, type AdminService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
-import { answered } from "@mon/shared-state/internal";
+import { answered, type OpenPart, type TokenCommand } from "@mon/shared-state/internal";
 import type { ClusterMember } from "../cluster-member.ts";
-import type { StandaloneTokens } from "../legacy/tokens.ts";
-import { type TokenStore, tokenStoreOf } from "../legacy/tokens.ts";
 import { memberOf } from "../members/cluster-service.ts";
 import type { Enrolment } from "./enrolment.ts";
 
@@ -28,11 +27,9 @@ type TokenService = Pick<
 export interface TokenServiceDeps {
   /** Undefined for a standalone broker. */
   readonly cluster: ClusterMember | undefined;
-  /** Default: the tokens of `cluster`, or else of `standalone`. Without any of them, all calls are refused. */
-  readonly tokenStore?: TokenStore;
-  readonly standalone?: StandaloneTokens;
+  readonly tokenStore: Pick<OpenPart<TokenState, TokenCommand>, "state" | "catchUp" | "propose">;
   /** Returns when this broker last accepted a token, in milliseconds since the Unix epoch. */
-  readonly lastUseOf?: (tokenId: string) => number | undefined;
+  readonly lastUseOf: (tokenId: string) => number | undefined;
   /** Whether callers need no token, because there is none yet. */
   readonly isOpen: () => boolean;
   readonly enrolment: Pick<Enrolment, "findSigner">;
@@ -67,14 +64,12 @@ const noteLengthMax = 200;
 export function createTokenService({
   cluster,
   tokenStore,
-  standalone,
   lastUseOf,
   isOpen,
   enrolment,
   lifetimes,
   now,
 }: TokenServiceDeps): TokenService {
-  const store = (): TokenStore => tokenStore ?? tokenStoreOf(cluster, standalone);
   return {
     async createToken({ role: wanted, hostPattern, ttlMs, note, userHeader }, { values }) {
       values.get(connectionKey).caller?.assertMayCreateTokens();
@@ -90,7 +85,7 @@ export function createTokenService({
         throw new ConnectError(reason, Code.InvalidArgument);
       }
       const proxy = userHeader === "" ? undefined : { userHeader: checkedUserHeader(userHeader, role) };
-      const tokens = store();
+      const tokens = tokenStore;
       if (isOpen() && (role !== "admin" || proxy !== undefined)) {
         throw new ConnectError(
           "the first token has to be an admin's: from then on callers need a token",
@@ -110,12 +105,12 @@ export function createTokenService({
     },
 
     async listTokens() {
-      await answered(() => store().catchUp());
-      const { tokens, joinTokens } = store().state;
+      await answered(() => tokenStore.catchUp());
+      const { tokens, joinTokens } = tokenStore.state;
       return {
         tokens: sorted(tokens).map(([id, token]) => ({
           ...tokenMessage(id, token),
-          lastUsedAtMs: BigInt(lastUseOf?.(id) ?? 0),
+          lastUsedAtMs: BigInt(lastUseOf(id) ?? 0),
         })),
         joinTokens: sorted(joinTokens)
           .filter(([, { expiresAtMs }]) => expiresAtMs > now())
@@ -130,7 +125,7 @@ export function createTokenService({
         throw new ConnectError(reason, Code.InvalidArgument);
       }
       values.get(connectionKey).caller?.describe({ id });
-      await answered(() => store().propose({ kind: "revokeToken", id, atMs: now() }));
+      await answered(() => tokenStore.propose({ kind: "revokeToken", id, atMs: now() }));
       return {};
     },
 

@@ -1,6 +1,5 @@
 import { InvalidInputError } from "@mon/base/internal-errors";
 import {
-  agreedCommandVersion,
   assertAgreedVersion,
   type ClusterCommand,
   type ClusterOutcome,
@@ -9,7 +8,7 @@ import {
   encodeCommand,
   type RefusalCode,
 } from "@mon/cluster";
-import { authorsSince } from "@mon/cluster/internal";
+import { oldestCommandVersion } from "@mon/cluster/internal";
 import { type CallOptions, type FSM, RaftError, RaftNode, RaftSupervisor, type Status } from "@mon/raft";
 import { ConnectTransport } from "@mon/raft-connect";
 import { LevelStorage } from "@mon/raft-level";
@@ -184,11 +183,10 @@ export class AgreedLog {
         return machine();
       },
       propose: async (command, options) => {
-        const hasAuthors = agreedCommandVersion(this.known.cluster.state) >= authorsSince;
-        assertAgreedVersion(this.known.cluster.state, part.sinceOf?.(command) ?? part.since);
+        assertAgreedVersion(this.known.cluster.state, Math.max(oldestCommandVersion, part.since));
         const outcome: PartOutcome & { code?: RefusalCode } = await this.#propose(
           part.number,
-          (!hasAuthors && part.encodeWithoutAuthor?.(command)) || part.encode(command),
+          part.encode(command),
           options,
         );
         if (outcome.ok) return;

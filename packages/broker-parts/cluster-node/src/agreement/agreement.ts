@@ -7,23 +7,6 @@ import {
   type ReplicatedPart,
   replicatedParts,
 } from "@mon/shared-state/internal";
-import type { ChunkVersion } from "@mon/store";
-
-/** The command version from which brokers read chunks of version 2. It has no commands of its own. */
-const chunkVersion2Since = 5;
-
-/** Returns the newest chunk version that all members read. Members copy each other's chunks, or share them in Redis. */
-export function agreedChunkVersion(state: ClusterState): ChunkVersion {
-  return agreedCommandVersion(state) >= chunkVersion2Since ? 2 : 1;
-}
-
-/** The command version from which brokers open store directories of format 3. It has no commands of its own. */
-const directoryFormat3Since = 6;
-
-/** The newest format of store directories that all members open. Until all do, an upgraded broker can go back to its old release. */
-export function agreedDirectoryFormat(state: ClusterState): 2 | 3 {
-  return agreedCommandVersion(state) >= directoryFormat3Since ? 3 : 2;
-}
 
 /** Called with changes. Neither may throw. */
 export interface AgreementListeners {

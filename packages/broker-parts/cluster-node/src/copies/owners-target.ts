@@ -12,20 +12,11 @@ const triesMax = 30;
  */
 export class OwnersTarget implements RestoreTarget {
   readonly durability = "fsync";
+  readonly importsColumns = true;
   readonly #replication: Pick<Replication, "copy" | "setMetadata" | "view">;
-  readonly #allowsColumns: () => boolean;
 
-  /** @param allowsColumns - whether all members accept fragments with columns */
-  constructor(
-    replication: Pick<Replication, "copy" | "setMetadata" | "view">,
-    allowsColumns: () => boolean = () => false,
-  ) {
+  constructor(replication: Pick<Replication, "copy" | "setMetadata" | "view">) {
     this.#replication = replication;
-    this.#allowsColumns = allowsColumns;
-  }
-
-  get importsColumns(): boolean {
-    return this.#allowsColumns();
   }
 
   /** @throws {StoreError} STORE_UNAVAILABLE if too few brokers accept the fragments; STORE_UNUSABLE if a host exceeds its series limit */

@@ -89,7 +89,7 @@ export class PairWatch {
     if (!isHeard(peerId) || refusesCopies()) return;
     const end = this.#absence.beginCatchUp();
     try {
-      if (!(await repair.catchUp(peerId, signal)) || (await losses.exchangeWith(peerId)) === "failed") return;
+      if (!(await repair.catchUp(peerId, signal)) || !(await losses.exchangeWith(peerId))) return;
       // The other broker may have had nothing to give, because it has lost its store.
       audit.checkLoneCopies(rings.view.rings);
       end();

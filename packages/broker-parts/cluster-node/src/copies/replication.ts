@@ -41,7 +41,9 @@ import {
 } from "@mon/store";
 import type { HostShare } from "@mon/store/internal";
 import { copyColumns, hasDictionaries, rowCountOf, slotsOf } from "@mon/store/internal";
+import type { ClusterMember } from "../cluster-member.ts";
 import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
+import type { ClusterPeers } from "../peers/cluster-peers.ts";
 import type { ReplicaServices } from "../peers/member-services.ts";
 import type { PeerConnection } from "../peers/peer-clients.ts";
 import type { PeerGate } from "../peers/peer-gate.ts";
@@ -60,17 +62,10 @@ import { surveyOf } from "./surveys.ts";
 import { UnionView } from "./union-view.ts";
 
 /** What replication needs of the cluster. */
-export interface ReplicatedCluster extends RingSource, JudgedMembers {
-  readonly nodeId: string;
-  /** Optional, because the released interface lacks it. */
-  readonly clusterId?: string;
-  takesReports(nodeId: string): boolean;
-  /** Records a write or a read that a member did not answer in time. */
-  noteTimeout?(nodeId: string): void;
-  /** @throws {ConnectError} when it does not answer */
-  peer(nodeId: string): Pick<PeerConnection, "client" | "flushes">;
-  /** Whether another member answers heartbeats, whatever the state of its store. */
-  isHeard?(nodeId: string): boolean;
+interface ReplicatedCluster extends Pick<ClusterMember, "nodeId" | "clusterId"> {
+  readonly consensus: RingSource;
+  readonly peers: JudgedMembers &
+    Pick<ClusterPeers, "nodeId" | "takesReports" | "noteTimeout" | "peer" | "isHeard">;
 }
 
 /** A store that can be replicated. */
@@ -80,9 +75,7 @@ export interface ReplicationDeps {
   readonly cluster: ReplicatedCluster;
   readonly store: OwnStore;
   readonly dataDir: string;
-  /** Optional, because the released interface lacks it. */
   readonly losses?: ClusterLosses | undefined;
-  /** Optional, because the released interface lacks it. */
   readonly storeSize?: OwnStoreSize | undefined;
   /** Runs each delete, and records it for later backups. */
   readonly recordDelete?: ((deletion: Deletion, apply: () => Promise<void>) => Promise<void>) | undefined;
@@ -157,7 +150,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   readonly #checkingStore: Recurring = new Recurring(() => this.#checkStore(), storePeriodMs);
   readonly #lostData: LostData = () => this.#deps.losses?.ledger.ofData ?? [];
   readonly #keptFromMs = (): number => this.#deps.knownNow() - this.#deps.retentionMs() - blockMs;
-  readonly #timedOut = (nodeId: string): void => this.#deps.cluster.noteTimeout?.(nodeId);
+  readonly #timedOut = (nodeId: string): void => this.#deps.cluster.peers.noteTimeout(nodeId);
   #storeProblem: string | undefined;
   #starting: Promise<void> = Promise.resolve();
 
@@ -167,11 +160,16 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     const { nodeId } = cluster;
     const clock = steadyClock;
     const changed = (before: Rings): void => this.#ringsChanged(before);
-    this.#rings = new ClusterRings({ cluster, changed, logger, stopped: this.#stopped.signal });
+    this.#rings = new ClusterRings({
+      cluster: cluster.consensus,
+      changed,
+      logger,
+      stopped: this.#stopped.signal,
+    });
     const book = this.#rings.view;
     this.#deletes = new DeleteApplier({
       nodeId,
-      clusterId: () => originOf(cluster.clusterId ?? ""),
+      clusterId: () => originOf(cluster.clusterId),
       store,
       book,
       recordDelete: deps.recordDelete,
@@ -196,7 +194,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     const catalogueServer = new CatalogueServer({ store, server });
     this.#catalogueServer = catalogueServer;
     const peers = (id: string): RemotePeer | ReplicaServer => (id === nodeId ? server : this.#remote(id));
-    const takesReports = (id: string): boolean => cluster.takesReports(id);
+    const takesReports = (id: string): boolean => cluster.peers.takesReports(id);
     this.#upkeep = new CopyUpkeep({
       ...deps,
       nodeId,
@@ -205,7 +203,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       server,
       foreign,
       takesReports,
-      isHeard: (id) => cluster.isHeard?.(id) ?? true,
+      isHeard: (id) => cluster.peers.isHeard(id),
       refusesCopies: () => this.#storeProblem !== undefined,
     });
     this.#coordinator = new Coordinator(
@@ -215,7 +213,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         isLive: takesReports,
         gather: nextTurn,
         clock,
-        isOverdue: (id) => isAvoided(cluster, id),
+        isOverdue: (id) => isAvoided(cluster.peers, id),
         timedOut: this.#timedOut,
         underReplicated: (fragment) => this.#upkeep.noteMissingCopies(fragment),
       },
@@ -223,7 +221,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     );
     this.#catalogue = new UnionCatalogue({
       lostCopyOf: (nodeId, extent) => lostCopyIn(this.#deps.losses?.ledger.open ?? [], nodeId, extent),
-      isWorking: (id) => id === nodeId || cluster.isHeard?.(id) === true,
+      isWorking: (id) => id === nodeId || cluster.peers.isHeard(id),
       nextQueryTurn,
       book,
       clock,
@@ -245,7 +243,8 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     });
     this.watches = new WatchUnion({
       own: watchHub,
-      watchPeer: (id, ...wanted) => watchPeer(cluster.peer(id).client(ReplicaService), nodeId, ...wanted),
+      watchPeer: (id, ...wanted) =>
+        watchPeer(cluster.peers.peer(id).client(ReplicaService), nodeId, ...wanted),
       peers: () => this.#others(),
     });
   }
@@ -269,7 +268,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     if (this.refusedShare < 1) return undefined;
     const { cluster } = this.#deps;
     const others = this.#rings.view.topology.allHolders().nodeIds.filter((id) => id !== cluster.nodeId);
-    if (!others.every((id) => cluster.isHeard?.(id))) return "too few brokers answer to store reports";
+    if (!others.every((id) => cluster.peers.isHeard(id))) return "too few brokers answer to store reports";
     return (
       this.#storeProblem ??
       "too few brokers answer that their store accepts writes: see monctl status on each of them"
@@ -280,7 +279,9 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   get refusedShare(): number {
     const { cluster, knownNow } = this.#deps;
     const timestampMs = knownNow();
-    const isWhole = this.#rings.view.topology.allHolders().nodeIds.every((id) => cluster.takesReports(id));
+    const isWhole = this.#rings.view.topology
+      .allHolders()
+      .nodeIds.every((id) => cluster.peers.takesReports(id));
     // While every member takes reports, the result is the same for all hosts.
     const hostIds = isWhole ? sampleHosts.slice(0, 1) : sampleHosts;
     return (
@@ -290,7 +291,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
 
   /** The absent members that may have the only copies of acknowledged samples, so that results are partial. */
   get missedHolders(): readonly string[] {
-    return missedHolders(this.#rings.view, this.#deps.cluster);
+    return missedHolders(this.#rings.view, this.#deps.cluster.peers);
   }
 
   /** Starts in the background, because the cluster's state may take a while to arrive. */
@@ -350,8 +351,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           equalCopies: {
             nodeId: cluster.nodeId,
             beforeMs: () => knownNow() - writeLagMs,
-            absentIds: () =>
-              this.#others().filter((id) => cluster.isHeard?.(id) === false || this.#isSkipped(id)),
+            absentIds: () => this.#others().filter((id) => !cluster.peers.isHeard(id) || this.#isSkipped(id)),
           },
         },
       ),
@@ -398,7 +398,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
 
   /** Returns a fragment's lane: the ids of the brokers that store it. A slow broker then delays only the lanes that include it. */
   laneOf({ hostId, timestampMs }: Pick<Fragment, "hostId" | "timestampMs">): string {
-    const isLive = (id: string): boolean => this.#deps.cluster.takesReports(id);
+    const isLive = (id: string): boolean => this.#deps.cluster.peers.takesReports(id);
     const targets = this.#rings.view.topology.targets(hostId, timestampMs, isLive);
     if (targets === undefined) return nowhere;
     return [...new Set(targets.flatMap(({ nodeIds }) => nodeIds))].sort().join(" ");
@@ -434,7 +434,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     const { cluster, store, logger } = this.#deps;
     const { view } = this.#rings;
     const elsewhere = this.#others().map(async (id) => {
-      if (cluster.impairmentOf?.(id) !== undefined) return;
+      if (cluster.peers.impairmentOf(id) !== undefined) return;
       try {
         const reply = await this.#remote(id).setMetadata(view.epoch, hostId, metadata);
         if (reply.status === "wrongEpoch") view.learn(reply.rings);
@@ -459,25 +459,25 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   #isSkipped(nodeId: string): boolean {
     const { cluster, losses } = this.#deps;
     const isImpaired = (id: string): boolean =>
-      id !== cluster.nodeId && cluster.impairmentOf?.(id) !== undefined && cluster.isHeard?.(id) !== false;
+      id !== cluster.nodeId && cluster.peers.impairmentOf(id) !== undefined && cluster.peers.isHeard(id);
     if (!isImpaired(nodeId)) return false;
     const mayBeAbsent = (id: string): boolean =>
-      !cluster.takesReports(id) ||
+      !cluster.peers.takesReports(id) ||
       losses?.ledger.open.some(({ copies }) => copies.some(({ brokerId }) => brokerId === id)) === true;
     return skippedHolders(this.#rings.view.topology.allHolders(), isImpaired, mayBeAbsent).includes(nodeId);
   }
 
   /** Returns the connection for a query. @throws for a member that is silent or skipped, which readers then count as absent */
-  #readPeer(nodeId: string): ReturnType<ReplicatedCluster["peer"]> {
+  #readPeer(nodeId: string): PeerConnection {
     const { cluster } = this.#deps;
-    if (!this.#isSkipped(nodeId)) return cluster.peer(nodeId);
-    const reason = `it was not asked, because it is impaired (${cluster.impairmentOf?.(nodeId)})`;
+    if (!this.#isSkipped(nodeId)) return cluster.peers.peer(nodeId);
+    const reason = `it was not asked, because it is impaired (${cluster.peers.impairmentOf(nodeId)})`;
     throw new ReplicationError("REPLICATION_PEER_UNAVAILABLE", reason);
   }
 
   #remote(nodeId: string): RemotePeer {
     const { cluster } = this.#deps;
-    return new RemotePeer(cluster.peer(nodeId), cluster.nodeId);
+    return new RemotePeer(cluster.peers.peer(nodeId), cluster.nodeId);
   }
 
   /** Changes the rate limit for copying. */

@@ -1,22 +1,16 @@
 import { randomBytes } from "node:crypto";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { applyCommand, type ClusterCommand, type ClusterState, encodeCommand } from "@mon/cluster";
-import type { CallOptions } from "@mon/raft";
+import { applyCommand, type ClusterCommand, encodeCommand } from "@mon/cluster";
 import { Topology } from "@mon/replication";
 import { type Logger, pause, Recurring } from "@mon/runtime";
 import { answered } from "@mon/shared-state/internal";
 import type { Deletion } from "@mon/store";
+import type { ClusterMember } from "../cluster-member.ts";
 
 /** What deletes need of the cluster. */
-export interface DeletingCluster {
-  readonly nodeId: string;
-  readonly state: ClusterState;
-  read(options: CallOptions): Promise<ClusterState>;
-  propose(command: ClusterCommand, options: CallOptions): Promise<ClusterState>;
-  /** Whether another member answers heartbeats. */
-  isHeard(nodeId: string): boolean;
-  /** Why a member does not do its work. Optional, because the released interface lacks it. */
-  impairmentOf?(nodeId: string): string | undefined;
+interface DeletingCluster extends Pick<ClusterMember, "nodeId" | "state"> {
+  readonly consensus: Pick<ClusterMember["consensus"], "read" | "propose">;
+  readonly peers: Pick<ClusterMember["peers"], "isHeard" | "impairmentOf">;
 }
 
 export interface ClusterDeletesDeps {
@@ -74,7 +68,7 @@ export class ClusterDeletes {
   /** @throws {ConnectError} when the cluster would refuse the delete, or has no majority */
   async check(deletion: Deletion): Promise<void> {
     await answered(async () => {
-      const state = await this.#deps.cluster
+      const state = await this.#deps.cluster.consensus
         .read({ signal: AbortSignal.timeout(agreeTimeoutMs) })
         .catch(noMajority);
       const command = this.#commandOf(deletion);
@@ -124,7 +118,7 @@ export class ClusterDeletes {
     const { cluster } = this.#deps;
     const command = this.#commandOf(deletion);
     await answered(() =>
-      cluster.propose(command, { signal: AbortSignal.timeout(agreeTimeoutMs) }).catch(noMajority),
+      cluster.consensus.propose(command, { signal: AbortSignal.timeout(agreeTimeoutMs) }).catch(noMajority),
     );
     const waiting = AbortSignal.any([signal, AbortSignal.timeout(applyTimeoutMs)]);
     for (;;) {
@@ -148,7 +142,8 @@ export class ClusterDeletes {
   #isWorking(nodeId: string): boolean {
     const { cluster } = this.#deps;
     return (
-      nodeId === cluster.nodeId || (cluster.isHeard(nodeId) && cluster.impairmentOf?.(nodeId) === undefined)
+      nodeId === cluster.nodeId ||
+      (cluster.peers.isHeard(nodeId) && cluster.peers.impairmentOf(nodeId) === undefined)
     );
   }
 
@@ -169,10 +164,12 @@ export class ClusterDeletes {
     if (!cluster.state.deletes?.kept.some((one) => one.epoch <= epoch && one.pending.includes(nodeId)))
       return;
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(agreeTimeoutMs)]);
-    await cluster.propose({ kind: "deleted", epoch, nodeId, atMs: Math.floor(now()) }, { signal }).then(
-      () => logger.info({ epoch }, "applied a delete"),
-      (error: unknown) => logger.debug({ err: error }, "could not confirm a delete yet"),
-    );
+    await cluster.consensus
+      .propose({ kind: "deleted", epoch, nodeId, atMs: Math.floor(now()) }, { signal })
+      .then(
+        () => logger.info({ epoch }, "applied a delete"),
+        (error: unknown) => logger.debug({ err: error }, "could not confirm a delete yet"),
+      );
   }
 
   async #applyWithoutCopies(): Promise<number> {

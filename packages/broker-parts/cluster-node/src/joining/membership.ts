@@ -1,7 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import {
-  agreedCommandVersion,
   type ClusterCommand,
   ClusterRefusal,
   type ClusterState,
@@ -15,9 +14,7 @@ import {
   originOf,
   readToken,
   type StoreScope,
-  shardByHostSince,
 } from "@mon/cluster";
-import { zoneQuorumSince } from "@mon/cluster/internal";
 import type { BrokerConfig } from "@mon/config";
 import { defaults as ringDefaults } from "@mon/hashring";
 import { type CallOptions, RaftError } from "@mon/raft";
@@ -109,9 +106,8 @@ export class Membership {
     const { copies: replicationFactor, shardBucketMs } = config.cluster;
     const { clusterId } = identity.identity;
     const { configuredRing = config.cluster } = this.#deps;
-    const shardByHost =
-      scope === "local" && configuredRing.shardBucketMs === undefined && log.knownVersion >= shardByHostSince;
-    const zoneQuorum = scope === "local" && log.knownVersion >= zoneQuorumSince;
+    const shardByHost = scope === "local" && configuredRing.shardBucketMs === undefined;
+    const zoneQuorum = scope === "local";
     await log.leaderKnown;
     if (this.#state.clusterId === "") {
       await propose({
@@ -129,6 +125,8 @@ export class Membership {
         atMs: Date.now(),
       });
     }
+    // A new cluster begins with the version of its first command, and its leader would raise that only after the start.
+    await propose({ kind: "raiseCommandVersion", version: log.knownVersion, atMs: Date.now() });
     logger.info({ clusterId }, "formed a cluster");
     await this.#shareAdminToken();
     await this.#adopt("forming");
@@ -224,9 +222,9 @@ export class Membership {
 
   async #askToStay(): Promise<void> {
     const { identity, search } = this.#deps;
-    const { seeds, others } = await search.find();
+    const { others } = await search.find();
     const members = others.filter(({ clusterId }) => clusterId === identity.identity.clusterId);
-    await search.join(members, seeds);
+    await search.join(members);
   }
 
   get #state(): ClusterState {
@@ -250,16 +248,11 @@ export class Membership {
   }
 
   async #adopt(occasion: "forming" | "joining"): Promise<void> {
-    const { config, facts, log, propose, logger, signal } = this.#deps;
+    const { config, facts, log, logger, signal } = this.#deps;
     await adoptOwnFiles(occasion, {
       nodeId: facts.nodeId,
       local: LocalLog.of(config),
       log: log.shared(signal),
-      // A new cluster may begin with version 1, and its leader raises that only after the start.
-      requireVersion: async (version) => {
-        if (version > agreedCommandVersion(this.#state))
-          await propose({ kind: "raiseCommandVersion", version: log.knownVersion, atMs: Date.now() });
-      },
       now: Date.now,
       logger,
     });
@@ -269,7 +262,7 @@ export class Membership {
     const { config, identity, search } = this.#deps;
     const found = await search.find();
     const members = found.others.filter(({ clusterId }) => clusterId !== "");
-    const answer = await search.join(members, found.seeds);
+    const answer = await search.join(members);
     if ("result" in answer) {
       const { clusterId, members: known } = answer.result;
       const peers = Object.fromEntries(known.map(({ nodeId, peerAddress }) => [nodeId, peerAddress]));
@@ -307,7 +300,7 @@ export class Membership {
   async #tryToResume(attempt: number): Promise<Attempt<void>> {
     const { config, identity, facts, search, log } = this.#deps;
     const { nodeId, clusterId, peers } = identity.identity;
-    const { seeds, others, failures } = await search.find();
+    const { others, failures } = await search.find();
     const successor = others.find((other) => isLeftBehind(search.self, other));
     if (successor !== undefined) {
       const reason =
@@ -321,16 +314,13 @@ export class Membership {
     if (hasJoinList && members.length === 0) {
       const isStranger = (id: string): boolean => id !== "" && originOf(id) !== originOf(clusterId);
       // If --join names a different cluster, its refusal stops this broker with a clear error.
-      await search.join(
-        others.filter((other) => isStranger(other.clusterId)),
-        [],
-      );
+      await search.join(others.filter((other) => isStranger(other.clusterId)));
     }
     if (log.status?.leaderId !== undefined) return await this.#catchUp();
     // The others may still have this broker's old address, or may have evicted it while it was down.
     const isMissed = attempt >= quietAttempts && (hasJoinList || this.#wasMember);
     const isSought = isMissed || peers[nodeId] !== facts.peerAddress;
-    const answer = isSought ? await search.join(members, seeds) : undefined;
+    const answer = isSought ? await search.join(members) : undefined;
     const refusal = answer !== undefined && "reason" in answer ? answer.reason : "";
     return { reason: [...failures, refusal, "no leader is known"].filter(Boolean).join("; ") };
   }

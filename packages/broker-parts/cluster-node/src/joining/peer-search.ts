@@ -101,14 +101,13 @@ export class PeerSearch {
   }
 
   /**
-   * Asks members to add this broker, or to update its address. It also asks brokers of an earlier release, which cannot report
-   * whether they are members.
+   * Asks members to add this broker, or to update its address.
    *
    * @throws {ClusterStartError} when it is refused
    */
-  async join(members: readonly FoundPeer[], seeds: readonly SurveyedSeed[]): Promise<Attempt<JoinResponse>> {
+  async join(members: readonly FoundPeer[]): Promise<Attempt<JoinResponse>> {
     const { identity, facts, isStoreShared, clients, credentials, signal } = this.#deps;
-    const addresses = [...members.map(({ address }) => address), ...seeds.flatMap(({ earlier }) => earlier)];
+    const addresses = members.map(({ address }) => address);
     const { clusterId } = identity.identity;
     return await askToJoin(addresses, {
       clients,

@@ -1,5 +1,4 @@
 import { isIP } from "node:net";
-import { Code, ConnectError } from "@connectrpc/connect";
 import { parseHostAndPort } from "@mon/base/address";
 import type { ListedPeer, PeerIdentity } from "@mon/cluster";
 import type { PeerClients } from "../peers/peer-clients.ts";
@@ -22,8 +21,6 @@ export interface FoundPeer extends PeerIdentity {
 /** An entry of the list of brokers, with what was found there. */
 export interface SurveyedSeed extends ListedPeer {
   readonly answers: readonly FoundPeer[];
-  /** Addresses of brokers of an earlier version, which cannot say who they are. */
-  readonly earlier: readonly string[];
   /** Human-readable reasons why addresses did not respond. */
   readonly failures: readonly string[];
 }
@@ -48,7 +45,6 @@ export async function surveyPeers(seeds: readonly ResolvedSeed[], deps: SurveyDe
       return {
         name,
         answers: outcomes.filter((outcome) => "nodeId" in outcome),
-        earlier: outcomes.flatMap((outcome) => ("earlier" in outcome ? [outcome.earlier] : [])),
         failures: outcomes.flatMap((outcome) => ("failure" in outcome ? [outcome.failure] : [])),
         isComplete: isOwn || isComplete(addresses, outcomes),
       };
@@ -56,7 +52,7 @@ export async function surveyPeers(seeds: readonly ResolvedSeed[], deps: SurveyDe
   );
 }
 
-type Outcome = FoundPeer | { readonly earlier: string } | { readonly failure: string };
+type Outcome = FoundPeer | { readonly failure: string };
 
 async function identify(address: string, { clients, self, signal }: SurveyDeps): Promise<Outcome> {
   if (address === self.address) return self;
@@ -72,7 +68,6 @@ async function identify(address: string, { clients, self, signal }: SurveyDeps):
     return { ...identity, address, ringEpoch: Number(ringEpoch) };
   } catch (error) {
     signal.throwIfAborted();
-    if (ConnectError.from(error).code === Code.Unimplemented) return { earlier: address };
     return { failure: `${address}: ${failureOf(error, self)}` };
   }
 }

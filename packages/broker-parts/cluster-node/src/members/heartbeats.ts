@@ -65,17 +65,16 @@ const steadyMs = 15_000;
 export interface JudgedMembers {
   /** How long ago another member answered last, in milliseconds. */
   silentMsOf(nodeId: string): number | undefined;
-  /** Why a member does not do its work. Optional, because the released interfaces lack it. */
-  impairmentOf?(nodeId: string): string | undefined;
-  /** Whether a member's silence may be due to stalls of this process. Optional, because the released interfaces lack it. */
-  isExcused?(nodeId: string): boolean;
+  /** Why a member does not do its work. */
+  impairmentOf(nodeId: string): string | undefined;
+  /** Whether a member's silence may be due to stalls of this process. */
+  isExcused(nodeId: string): boolean;
 }
 
 /** Whether writes prefer other members to this one, because it is impaired or may have stalled. */
 export function isAvoided(members: JudgedMembers, nodeId: string): boolean {
-  const isOverdue =
-    (members.silentMsOf(nodeId) ?? 0) > overdueAfterMs && members.isExcused?.(nodeId) !== true;
-  return isOverdue || members.impairmentOf?.(nodeId) !== undefined;
+  const isOverdue = (members.silentMsOf(nodeId) ?? 0) > overdueAfterMs && !members.isExcused(nodeId);
+  return isOverdue || members.impairmentOf(nodeId) !== undefined;
 }
 
 /**

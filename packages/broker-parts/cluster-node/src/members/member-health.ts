@@ -117,7 +117,7 @@ export class MemberHealth {
     peer.last = { atMs, response };
     peer.isExpired = false;
     peer.oneWayCount = response.unreachableNodeIds.includes(this.#deps.nodeId) ? peer.oneWayCount + 1 : 0;
-    if (asked === undefined || last === undefined || !reportsHealth(response)) return;
+    if (asked === undefined || last === undefined) return;
     if (response.uptimeMs < last.response.uptimeMs || response.busyMs < last.response.busyMs) {
       peer.calls = new CallOutcomes();
       this.#impairments.forget(nodeId);
@@ -162,8 +162,6 @@ export class MemberHealth {
   }
 
   #ownVerdict(responding: readonly Peer[]): Impairment | undefined {
-    // A member of an earlier release would not take over this broker's rule groups.
-    if (!responding.every(({ last }) => reportsHealth(last!.response))) return undefined;
     const oneWay = responding.filter(isOneWay).length;
     if (oneWay > 1 && 2 * oneWay > this.#peers.size) return "one_way_link";
     const causes = responding.flatMap(({ last }) => verdictIn(last!.response, this.#deps.nodeId) ?? []);
@@ -179,10 +177,6 @@ export class MemberHealth {
     else this.#verdicts.set(nodeId, cause);
     this.#deps.changed(nodeId, cause);
   }
-}
-
-function reportsHealth({ busyMs }: Response): boolean {
-  return busyMs > 0;
 }
 
 function isOneWay({ oneWayCount }: Peer): boolean {

@@ -3,11 +3,12 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import {
   ClusterRefusal,
   type ClusterState,
+  isCompatible,
   type Member,
   type MemberFacts,
   softwareVersion,
 } from "@mon/cluster";
-import { isCompatible, nextAssumedUpgrade, outdatedMembers, versionMismatch } from "@mon/cluster/internal";
+import { nextAssumedUpgrade, outdatedMembers, versionMismatch } from "@mon/cluster/internal";
 import { type CallOptions, RaftError } from "@mon/raft";
 import type { Consensus } from "../agreement/consensus.ts";
 import type { PeerClients } from "../peers/peer-clients.ts";

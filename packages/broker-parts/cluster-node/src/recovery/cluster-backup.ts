@@ -6,7 +6,7 @@ import type { ClusterState } from "@mon/cluster";
 import { encodeStateBackup } from "@mon/cluster";
 import { newestOf } from "@mon/config/versions";
 import { pause } from "@mon/runtime";
-import { agreedVersions } from "@mon/shared-state/internal";
+import { configPart } from "@mon/shared-state/internal";
 import type { Consensus } from "../agreement/consensus.ts";
 
 /** What a backup needs of a cluster member. */
@@ -32,7 +32,7 @@ export class ClusterBackup {
   /** Returns the content of a `cluster.backup` file. */
   async file(): Promise<Uint8Array> {
     const { state, consensus } = this.#member;
-    const { number, settings } = newestOf(agreedVersions(consensus.sharedLog).state);
+    const { number, settings } = newestOf(consensus.sharedLog.open(configPart).state);
     const snapshot = await consensus.snapshot();
     // The snapshot contains the settings too, but earlier releases read only the `settings` field.
     return encodeStateBackup({ state, snapshot, createdAtMs: Date.now(), ...(number > 0 && { settings }) });

@@ -103,7 +103,7 @@ export class Router implements IntakeRoutes {
 
   #takesReports(id: string, { members }: ClusterState): boolean {
     const { cluster } = this.#deps;
-    if (cluster.impairmentOf?.(id) !== undefined) return false;
+    if (cluster.impairmentOf(id) !== undefined) return false;
     return cluster.takesReports(id) && (id === cluster.nodeId || members.get(id)?.state === "active");
   }
 

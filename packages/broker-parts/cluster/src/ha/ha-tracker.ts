@@ -1,3 +1,4 @@
+import type { CallOptions } from "@mon/raft";
 import {
   type Claim,
   electionLimits,
@@ -11,11 +12,11 @@ import {
 /** Where elections are recorded: in the Raft log of a cluster, or in a standalone broker's file. */
 export interface ElectionLog {
   /** This broker's copy of each group's terms. */
-  readonly groups: ReadonlyMap<string, readonly Term[]>;
+  readonly state: { readonly groups: ReadonlyMap<string, readonly Term[]> };
   /** Whether the copy is being kept up to date. It is not during a start, or without a leader. */
   readonly isCurrent: boolean;
-  /** Resolves when the claims are applied to {@link groups}. */
-  propose(claims: readonly Claim[]): Promise<void>;
+  /** Resolves when the claims are applied to {@link state}. */
+  propose(claims: readonly Claim[], options?: CallOptions): Promise<void>;
 }
 
 /** The samples of one replica in one request. */
@@ -80,7 +81,7 @@ export class HaTracker {
   /** Returns the terms of the groups that are not idle. */
   activeGroups(): { group: string; terms: readonly Term[] }[] {
     const sinceMs = this.#deps.now() - idleMs;
-    return [...new Set([...this.#deps.log.groups.keys(), ...this.#pending.keys()])]
+    return [...new Set([...this.#deps.log.state.groups.keys(), ...this.#pending.keys()])]
       .map((group) => ({ group, terms: this.termsOf(group) }))
       .filter(({ terms }) => terms.at(-1)!.writtenAtMs > sinceMs);
   }
@@ -108,13 +109,13 @@ export class HaTracker {
   }
 
   /** Proposes the pending claims. Calls must not overlap. @throws the log's error, and then keeps the claims */
-  async flush(): Promise<void> {
+  async flush(options?: CallOptions): Promise<void> {
     const { log } = this.#deps;
     this.#followLog();
     const claims = [...this.#pending.values()].flat();
     while (claims.length > 0) {
       const command = claims.splice(0, claimsPerCommandMax);
-      await log.propose(command);
+      await log.propose(command, options);
       for (const claim of command) {
         const rest = this.#pending.get(claim.group)?.filter((other) => other !== claim) ?? [];
         if (rest.length > 0) this.#pending.set(claim.group, rest);
@@ -125,7 +126,7 @@ export class HaTracker {
 
   /** Returns a group's terms, including those that are not recorded yet. */
   termsOf(group: string): readonly Term[] {
-    return (this.#pending.get(group) ?? []).reduce(withClaim, this.#deps.log.groups.get(group) ?? []);
+    return (this.#pending.get(group) ?? []).reduce(withClaim, this.#deps.log.state.groups.get(group) ?? []);
   }
 
   /** Claims a new term. */
@@ -136,7 +137,7 @@ export class HaTracker {
   #canTrack({ group, replica }: ReplicaWrite): boolean {
     if (group.length > electionLimits.groupLength || replica.length > electionLimits.replicaLength)
       return false;
-    if (this.#pending.has(group) || this.#deps.log.groups.has(group)) return true;
+    if (this.#pending.has(group) || this.#deps.log.state.groups.has(group)) return true;
     // Counting the groups is too slow to repeat for each surplus one.
     if (this.#elapsedMs(this.#fullAtMs) < 1_000) return false;
     if (this.activeGroups().length < electionLimits.groups) return true;
@@ -156,7 +157,7 @@ export class HaTracker {
     this.#followLog();
     if (log.isCurrent) return false;
     // No other replica can have taken over within the timeout after a recorded write.
-    const recordedMs = log.groups.get(group)?.at(-1)?.newestMs ?? 0;
+    const recordedMs = log.state.groups.get(group)?.at(-1)?.newestMs ?? 0;
     if (newestMs <= recordedMs + failoverTimeoutMs()) return false;
     if (!this.#isStarting && !this.#isPastTimeout(oldestMs)) return false;
     this.#outdatedSinceMs ??= now();

@@ -1,6 +1,6 @@
 import type { ClusterState } from "./cluster-state.ts";
 import { type ClusterCommand, type CommandOf, versionOf } from "./command.ts";
-import { agreedCommandVersion, safeDefaultsSince, shardByHostSince } from "./command-version.ts";
+import { agreedCommandVersion, safeDefaultsSince } from "./command-version.ts";
 import * as deletes from "./deletes.ts";
 import * as membership from "./membership.ts";
 import { createPeerSecret, savedPeerSecret } from "./peer-secret.ts";
@@ -122,9 +122,8 @@ function raiseCommandVersion(
     version >= safeDefaultsSince &&
     agreedCommandVersion(before) < safeDefaultsSince;
   const state: ClusterState = switchesOn ? { ...before, zoneQuorum: true } : before;
-  // A queued change with today's parameters would undo a pending change of them. Released brokers queue it for every version.
-  if (version >= shardByHostSince && agreedCommandVersion(state) > 1)
-    return { ...state, commandVersion: version };
+  // A queued change with today's parameters would undo a pending change of them. Stored logs have one for each version before 12.
+  if (version >= 12 && agreedCommandVersion(state) > 1) return { ...state, commandVersion: version };
   // The ring may change with the version: from version 2 on, a cluster of two keeps two copies.
   const { parameters } = state;
   return ringChange.wish({ ...state, commandVersion: version }, { kind: "parameters", parameters }, atMs);

@@ -9,14 +9,7 @@ import type {
   SampleDeletion,
   StoreScope,
 } from "./cluster-state.ts";
-import {
-  authorsSince,
-  deletesSince,
-  operatorsSince,
-  safeDefaultsSince,
-  shardByHostSince,
-  zoneQuorumSince,
-} from "./command-version.ts";
+import { safeDefaultsSince } from "./command-version.ts";
 import type { MemberFacts } from "./member.ts";
 
 interface Commands {
@@ -241,28 +234,28 @@ const version15 = z.discriminatedUnion("kind", [
 const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [1, version1],
   [2, version2],
-  [deletesSince, version7],
-  [operatorsSince, version11],
-  [shardByHostSince, version12],
-  [zoneQuorumSince, version13],
-  [authorsSince, version14],
+  [7, version7],
+  [11, version11],
+  [12, version12],
+  [13, version13],
+  [14, version14],
   [safeDefaultsSince, version15],
 ]);
 
 const versionsOfKinds = new Map<string, number>([
   ...version2.options.map(({ shape }) => [shape.kind.value, 2] as const),
-  ...version7.options.map(({ shape }) => [shape.kind.value, deletesSince] as const),
-  ["confirmed", zoneQuorumSince],
+  ...version7.options.map(({ shape }) => [shape.kind.value, 7] as const),
+  ["confirmed", 13],
   ...version15.options.map(({ shape }) => [shape.kind.value, safeDefaultsSince] as const),
 ]);
 
 /** Returns the version that introduced a command. */
 export function versionOf(command: ClusterCommand): number {
-  if (command.kind === "addToken" && command.userHeader !== undefined) return authorsSince;
-  if (command.kind === "addToken" && command.isOperator) return operatorsSince;
-  if ("zoneQuorum" in command && command.zoneQuorum !== undefined) return zoneQuorumSince;
-  if (command.kind === "form" && command.parameters.shardByHost) return shardByHostSince;
-  if (command.kind === "setRing" && command.shardByHost !== undefined) return shardByHostSince;
+  if (command.kind === "addToken" && command.userHeader !== undefined) return 14;
+  if (command.kind === "addToken" && command.isOperator) return 11;
+  if ("zoneQuorum" in command && command.zoneQuorum !== undefined) return 13;
+  if (command.kind === "form" && command.parameters.shardByHost) return 12;
+  if (command.kind === "setRing" && command.shardByHost !== undefined) return 12;
   return versionsOfKinds.get(command.kind) ?? 1;
 }
 

@@ -9,7 +9,7 @@ import {
   wishesMax,
 } from "./cluster-state.ts";
 import type { ClusterCommand, CommandOf } from "./command.ts";
-import { agreedCommandVersion, evictionsRecordedSince } from "./command-version.ts";
+import { agreedCommandVersion } from "./command-version.ts";
 import type { Member } from "./member.ts";
 import { ClusterRefusal } from "./refusal.ts";
 import { allowsZoneQuorum, beginCoverage, coverageProblem, endCoverage } from "./zone-coverage.ts";
@@ -144,7 +144,8 @@ function complete(state: ClusterState, wanted: RingWish, atMs: number): ClusterS
   const member = wanted.kind === "remove" ? members.get(wanted.nodeId) : undefined;
   if (member !== undefined) {
     const { isEvicted: _, ...rest } = member;
-    const isEvicted = "isEviction" in wanted && agreedCommandVersion(state) >= evictionsRecordedSince;
+    // Before command version 9, stored logs did not record an eviction.
+    const isEvicted = "isEviction" in wanted && agreedCommandVersion(state) >= 9;
     members.set(member.nodeId, { ...rest, state: "left", sinceMs: atMs, ...(isEvicted && { isEvicted }) });
   }
   for (const { nodeId, weight, zone } of wanted.kind === "set" ? wanted.members : []) {

@@ -1,5 +1,4 @@
 import type { ClusterState } from "./cluster-state.ts";
-import { commandVersion } from "./command-version.ts";
 import type { Member } from "./member.ts";
 
 /**
@@ -14,7 +13,7 @@ const mark = /[+.]commands\.(\d{1,6})$/;
  * @param version - of its software, as semver
  * @param knownVersion - the newest version of commands that it knows, those of other state machines on the same log included
  */
-export function announcedVersion(version: string, knownVersion: number = commandVersion): string {
+export function announcedVersion(version: string, knownVersion: number): string {
   return `${version}${version.includes("+") ? "." : "+"}commands.${knownVersion}`;
 }
 

@@ -11,12 +11,10 @@ import {
   emptyClusterState,
   encodeCommand,
   encodeState,
-  evictionsRecordedSince,
   nextMembershipChange,
-  shardByHostSince,
 } from "../../src/index.ts";
 
-const today = announcedVersion("0.1.0");
+const today = announcedVersion("0.1.0", 2);
 
 function facts(nodeId: string, more: { incarnation?: string; weight?: number; version?: string } = {}) {
   const addresses = { agentAddress: `${nodeId}:7400`, peerAddress: `${nodeId}:7401` };
@@ -130,13 +128,13 @@ describe("copies, where brokers have stores of their own", () => {
   it("stay as they were set when the brokers are upgraded during that hand-over", () => {
     const cluster = new Cluster("abc");
     cluster.do({ kind: "setRing", copies: 3, members: [] });
-    const version = announcedVersion("0.2.0", 3);
+    const version = announcedVersion("0.2.0", 14);
     for (const nodeId of "abc") cluster.do({ kind: "update", member: facts(nodeId, { version }) });
     for (let round = 0; round < 2; round++) {
       cluster.lead();
       cluster.handOver();
     }
-    expect([cluster.state.commandVersion, cluster.ring]).toEqual([3, "abc ×3"]);
+    expect([cluster.state.commandVersion, cluster.ring]).toEqual([14, "abc ×3"]);
   });
 
   it("are made by an ordinary hand-over when the last of two brokers is upgraded", () => {
@@ -267,14 +265,14 @@ describe("after any commands", () => {
 });
 
 describe("a member that has left", () => {
-  const version = announcedVersion("0.3.0", evictionsRecordedSince);
+  const version = announcedVersion("0.3.0", 9);
 
   it.each([
-    { kinds: ["markDown", "evict"], agreed: evictionsRecordedSince, isEvicted: true },
-    { kinds: ["markDown", "evict"], agreed: evictionsRecordedSince - 1, isEvicted: undefined },
-    { kinds: ["markDown", "evict", "expel"], agreed: evictionsRecordedSince, isEvicted: undefined },
-    { kinds: ["markDown", "expel"], agreed: evictionsRecordedSince, isEvicted: undefined },
-    { kinds: ["leave"], agreed: evictionsRecordedSince, isEvicted: undefined },
+    { kinds: ["markDown", "evict"], agreed: 9, isEvicted: true },
+    { kinds: ["markDown", "evict"], agreed: 9 - 1, isEvicted: undefined },
+    { kinds: ["markDown", "evict", "expel"], agreed: 9, isEvicted: undefined },
+    { kinds: ["markDown", "expel"], agreed: 9, isEvicted: undefined },
+    { kinds: ["leave"], agreed: 9, isEvicted: undefined },
   ] as const)("by $kinds under version $agreed has isEvicted $isEvicted", ({ kinds, agreed, isEvicted }) => {
     const cluster = new Cluster("abc", version);
     cluster.do({ kind: "raiseCommandVersion", version: agreed });
@@ -292,7 +290,7 @@ describe("the switch to sharding by host", () => {
 
   function upgraded(nodeIds: string): Cluster {
     const cluster = new Cluster("abc");
-    const version = announcedVersion("0.2.0", shardByHostSince);
+    const version = announcedVersion("0.2.0", 12);
     for (const nodeId of nodeIds) cluster.do({ kind: "update", member: facts(nodeId, { version }) });
     cluster.lead();
     return cluster;
@@ -310,7 +308,7 @@ describe("the switch to sharding by host", () => {
     cluster.do({ kind: "setRing", copies: 3, members: [] });
     cluster.handOver();
     cluster.handOver();
-    const { ring } = decodeState(encodeState(cluster.state), shardByHostSince);
+    const { ring } = decodeState(encodeState(cluster.state), 12);
     expect(ring.parameters).toMatchObject({ shardByHost: true, replicationFactor: 3 });
   });
 

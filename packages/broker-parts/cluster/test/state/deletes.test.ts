@@ -5,14 +5,13 @@ import {
   type ClusterCommand,
   type ClusterState,
   decodeState,
-  deletesSince,
   emptyClusterState,
   encodeCommand,
   encodeState,
 } from "../../src/index.ts";
 import { deletesMax } from "../../src/state/deletes.ts";
 
-const today = announcedVersion("0.3.0", deletesSince);
+const today = announcedVersion("0.3.0", 7);
 const parameters = {
   vnodes: 8,
   hash: "crc32-fmix32",
@@ -32,7 +31,7 @@ function cluster(versionOfB = today): ClusterState {
     { kind: "form", clusterId: "c1", scope: "local", member: facts("a", today), parameters, atMs: 1 },
     { kind: "join", clusterId: "c1", member: facts("b", versionOfB), atMs: 1 },
   ];
-  if (versionOfB === today) commands.push({ kind: "raiseCommandVersion", version: deletesSince, atMs: 1 });
+  if (versionOfB === today) commands.push({ kind: "raiseCommandVersion", version: 7, atMs: 1 });
   return commands.reduce(applyCommand, emptyClusterState);
 }
 
@@ -57,9 +56,7 @@ it("a delete begins an epoch, once, and waits for each member (R36)", () => {
   expect(state.ring).toEqual({ ...before.ring, epoch });
   expect(state.deletes?.kept).toMatchObject([{ epoch, pending: ["a", "b"] }]);
   const confirmed = applyCommand(state, { kind: "deleted", epoch, nodeId: "b", atMs: 3 });
-  expect(decodeState(encodeState(confirmed), deletesSince).deletes?.kept).toMatchObject([
-    { epoch, pending: ["a"] },
-  ]);
+  expect(decodeState(encodeState(confirmed), 7).deletes?.kept).toMatchObject([{ epoch, pending: ["a"] }]);
 });
 
 it("a delete during a hand-over raises the epoch of the new ring", () => {

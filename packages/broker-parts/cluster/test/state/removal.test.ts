@@ -22,7 +22,7 @@ const parameters = {
 
 function facts(nodeId: string, incarnation = `${nodeId}1`): MemberFacts {
   const addresses = { agentAddress: `${nodeId}:7400`, peerAddress: `${nodeId}:7401` };
-  return { nodeId, incarnation, ...addresses, zone: "", weight: 1, version: announcedVersion("0.1.0") };
+  return { nodeId, incarnation, ...addresses, zone: "", weight: 1, version: announcedVersion("0.1.0", 2) };
 }
 
 function join(nodeId: string, incarnation?: string): ClusterCommand {

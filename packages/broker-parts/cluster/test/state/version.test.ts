@@ -13,13 +13,12 @@ import {
   encodeCommand,
   encodeState,
   nextMembershipChange,
-  operatorsSince,
   softwareVersion,
 } from "../../src/index.ts";
 import { safeDefaultsSince } from "../../src/internal.ts";
 
 const released = "0.1.0";
-const today = announcedVersion("0.1.0");
+const today = announcedVersion("0.1.0", 2);
 const parameters = {
   vnodes: 150,
   hash: "crc32-fmix32",
@@ -126,13 +125,11 @@ describe("the version of commands", () => {
       ...grant,
       atMs: 2,
     } as const;
-    const [old, current] = [announcedVersion("0.1.0", 10), announcedVersion("0.1.0", operatorsSince)];
+    const [old, current] = [announcedVersion("0.1.0", 10), announcedVersion("0.1.0", 11)];
     const mixed = applyCommand(cluster({ a: current, b: old }), { ...raise, version: 10 });
     expect(() => assertAgreed(mixed, add)).toThrow(/upgrade/);
-    const upgraded = applyCommand(cluster({ a: current }), { ...raise, version: operatorsSince });
-    expect(
-      decodeState(encodeState(applyCommand(upgraded, add)), operatorsSince).tokens.get(add.id),
-    ).toMatchObject(grant);
+    const upgraded = applyCommand(cluster({ a: current }), { ...raise, version: 11 });
+    expect(decodeState(encodeState(applyCommand(upgraded, add)), 11).tokens.get(add.id)).toMatchObject(grant);
   });
 
   it("allows commands of the first version in a mixed cluster", () => {
@@ -146,7 +143,7 @@ describe("the version of commands", () => {
       "0.1.0",
       "0.2.0-rc.1",
     ]);
-    expect(softwareVersion(announcedVersion("0.2.0+build.7"))).toBe("0.2.0+build.7");
+    expect(softwareVersion(announcedVersion("0.2.0+build.7", 2))).toBe("0.2.0+build.7");
   });
 
   it("is that of images, so that a broker which cannot know the rules reads none", () => {

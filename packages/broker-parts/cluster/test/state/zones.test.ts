@@ -9,9 +9,8 @@ import {
   encodeCommand,
   encodeState,
   nextMembershipChange,
-  shardByHostSince,
 } from "../../src/index.ts";
-import { assertKeepsCoverage, safeDefaultsSince, zoneQuorumSince } from "../../src/internal.ts";
+import { assertKeepsCoverage, safeDefaultsSince } from "../../src/internal.ts";
 import { decodeCommand } from "../../src/state/command.ts";
 
 type Untimed<Command> = Command extends ClusterCommand ? Omit<Command, "atMs"> : never;
@@ -25,7 +24,7 @@ const parameters = {
 };
 
 /** A member's zone is the first letter of its id. */
-function facts(nodeId: string, knownVersion: number = zoneQuorumSince) {
+function facts(nodeId: string, knownVersion: number = 13) {
   const addresses = { agentAddress: "127.0.0.1:7400", peerAddress: "127.0.0.1:7401" };
   const version = announcedVersion("0.5.0", knownVersion);
   return { nodeId, incarnation: nodeId, ...addresses, zone: nodeId[0]!, weight: 1, version };
@@ -37,7 +36,7 @@ class Cluster {
   constructor(nodeIds: string, form: { zoneQuorum?: true } = { zoneQuorum: true }) {
     const [first, ...others] = nodeIds.split(" ");
     this.do({ kind: "form", clusterId: "c", scope: "local", member: facts(first!), parameters, ...form });
-    this.do({ kind: "raiseCommandVersion", version: shardByHostSince });
+    this.do({ kind: "raiseCommandVersion", version: 12 });
     for (const nodeId of others) this.add(nodeId).handOver();
   }
 
@@ -89,11 +88,9 @@ describe("the zone quorum", () => {
   it("is switched on by a command, once all members are upgraded", () => {
     const cluster = new Cluster("x1 y1 z1", {});
     const on = { kind: "setRing", zoneQuorum: true, members: [] } as const;
-    cluster.do({ kind: "update", member: facts("y1", shardByHostSince) });
+    cluster.do({ kind: "update", member: facts("y1", 12) });
     expect(() => cluster.do(on)).toThrow("upgrade y1");
-    cluster
-      .do({ kind: "update", member: facts("y1") })
-      .do({ kind: "raiseCommandVersion", version: zoneQuorumSince });
+    cluster.do({ kind: "update", member: facts("y1") }).do({ kind: "raiseCommandVersion", version: 13 });
     expect([cluster.state.change, cluster.state.ring.zoneQuorum]).toEqual([undefined, undefined]);
     expect(cluster.do(on).handOver().state.ring).toMatchObject({
       zoneQuorum: true,
@@ -102,7 +99,7 @@ describe("the zone quorum", () => {
   });
 
   it("keeps older brokers out of a cluster that was formed with it", () => {
-    const join = { kind: "join", clusterId: "c", member: facts("y1", shardByHostSince) } as const;
+    const join = { kind: "join", clusterId: "c", member: facts("y1", 12) } as const;
     expect(() => new Cluster("x1").do(join)).toThrow("upgrade it, too");
   });
 });

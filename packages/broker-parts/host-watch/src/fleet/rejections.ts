@@ -54,7 +54,7 @@ export class Rejections {
   ): Promise<{ entries: RejectionEntry[]; silentBrokerIds: string[] }> {
     const { responses, failures } = await callPeers(this.#deps, { timeoutMs }, (peer, { nodeId, options }) =>
       // A client without the method throws here, and its broker counts as silent.
-      peer.listOwnRejections!({ nodeId, hostId, summarize }, options),
+      peer.listOwnRejections({ nodeId, hostId, summarize }, options),
     );
     const all = [...this.#own(hostId, summarize), ...responses.flatMap(({ groups }) => groups.map(entryOf))];
     const alike = Map.groupBy(all.sort(latestFirst), (entry) =>
@@ -101,16 +101,15 @@ function groupOf(entry: RejectionEntry): RejectionGroup {
   });
 }
 
-/** Brokers of earlier releases send a reason, but no cause and no protocol. */
 function entryOf(group: RejectionGroup): RejectionEntry {
-  const { hostId, address, name, message } = group;
+  const { hostId, address, name, message, cause, protocol } = group;
   return {
     hostId,
     address,
     name,
     message,
-    cause: group.cause || (reasons.find(({ reason }) => reason === group.reason)?.cause ?? ""),
-    protocol: group.protocol || "unknown",
+    cause,
+    protocol,
     count: Number(group.count),
     firstMs: Number(group.firstMs),
     lastMs: Number(group.lastMs),

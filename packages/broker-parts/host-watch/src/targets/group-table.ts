@@ -23,8 +23,6 @@ export interface Member extends Candidate, Omit<Heartbeat, "targetIds" | "isLeav
   readonly steadyMs: number;
   /** When its targets last changed. */
   readonly listedMs: number;
-  /** The time of the last heartbeat that had `reach`. */
-  readonly reachMs: number;
 }
 
 /** The state of a scrape group. */
@@ -42,8 +40,6 @@ export interface Group {
 const deadAfterMs = 15_000;
 /** A longer time between two heartbeats is a pause, in which scrapes may have been missed or buffered. */
 const pauseMs = 5_000;
-/** The times at which two brokers have the same heartbeat differ by less than this. */
-const sameHeartbeatMs = 500;
 /** How long a dead agent without targets is kept, so that its record replaces the older ones of other brokers. */
 const tombstoneMs = 3_600_000;
 /** Agents that keep restarting do not explain a host's silence for longer than this. */
@@ -126,8 +122,7 @@ export class GroupTable {
     let characters = 0;
     return this.members.flatMap((member) => {
       const other = known.get(member.id);
-      // A state that was only retained is not passed on, or two brokers would keep renewing it for each other.
-      const record = this.#recordOf(member, member.reachMs === member.heardMs);
+      const record = this.#recordOf(member, true);
       if (other !== undefined && other.ageMs <= record.ageMs) return [];
       if (other?.heartbeat?.listId === member.listId) return record;
       if (characters > limits.relayedCharacters) return [];
@@ -144,9 +139,6 @@ export class GroupTable {
       const known = this.#members.get(agentKey(heartbeat));
       const heardMs = requestedMs - ageMs;
       if (known === undefined || heardMs > known.heardMs) this.#put(heartbeat, hostPattern, heardMs);
-      // The same heartbeat may have arrived first through a broker of 0.4.0, which leaves out `reach`.
-      else if (heartbeat.reach && known.reachMs < known.heardMs && known.heardMs - heardMs < sameHeartbeatMs)
-        this.#put(heartbeat, hostPattern, known.heardMs);
     }
   }
 
@@ -288,8 +280,6 @@ export class GroupTable {
     if (same === undefined && targetIds === undefined) return undefined;
     const targets = same?.targets ?? new Set(targetIds ? targetIds.split("\n") : []);
     if (same === undefined && !this.#hasRoom(id, targets.size)) return "full";
-    // A heartbeat without `reach` may only have been relayed by a broker of 0.4.0, so the last state applies for a while.
-    const retained = same !== undefined && heardMs - same.reachMs < pauseMs ? same.reach : undefined;
     const member: Member = {
       ...heartbeat,
       id,
@@ -299,8 +289,7 @@ export class GroupTable {
       isAlive: this.#now() - heardMs < deadAfterMs,
       steadyMs: before !== undefined && heardMs - before.heardMs <= pauseMs ? before.steadyMs : heardMs,
       listedMs: same?.listedMs ?? heardMs,
-      reach: reach === undefined ? retained : reachFrom(reach, targets, same?.reach),
-      reachMs: reach === undefined ? (same?.reachMs ?? Number.NEGATIVE_INFINITY) : heardMs,
+      reach: reach && reachFrom(reach, targets, same?.reach),
     };
     this.#members.set(id, member);
     if (before !== undefined && same === undefined && member.isAlive) this.#noteRemovals(before, member);

@@ -15,17 +15,11 @@ import type {
 import { type PartTable, PartTables } from "./part-tables.ts";
 
 export interface HistogramSink {
-  /** Whether histograms may be stored at all. */
-  readonly isAllowed: boolean | "pending";
   readonly bucketsMax: number;
   /** Submits tables whose series have the reserved label. Never rejects. */
   submit(tables: readonly SampleTable[]): Promise<Outcome>;
 }
 
-const notAllowed: HistogramFault = {
-  reason: "native_histogram",
-  message: "the cluster accepts native histograms once all of its brokers are upgraded",
-};
 const duplicate: HistogramFault = {
   reason: "duplicate_series",
   message: "two different histograms have the same labels and timestamp",
@@ -39,8 +33,6 @@ export async function submitHistograms(
   all: readonly HistogramSeries[],
   sink: HistogramSink,
 ): Promise<HistogramOutcome> {
-  if (sink.isAllowed === "pending")
-    return { stored: 0, rejections: [], refusal: "the cluster has not enabled native histograms yet" };
   const submission = new HistogramSubmission(all, sink);
   for (const gathered of submission.tables()) {
     for (const { tables } of partsOf(gathered)) {
@@ -108,7 +100,7 @@ class HistogramSubmission {
 
   #valid(index: number, start: number): HistogramSample[] {
     const { series, samples } = this.#all[index]!;
-    const { isAllowed, bucketsMax } = this.#sink;
+    const { bucketsMax } = this.#sink;
     const valid: HistogramSample[] = [];
     for (const sample of samples.slice(start, start + samplesAtOnce)) {
       const { timestampMs } = sample;
@@ -117,7 +109,7 @@ class HistogramSubmission {
         continue;
       }
       const histogram = withSupportedSchema(sample.histogram);
-      const fault = isAllowed ? checkHistogram(histogram, bucketsMax, series.length) : notAllowed;
+      const fault = checkHistogram(histogram, bucketsMax, series.length);
       if (fault === undefined) valid.push({ timestampMs, histogram });
       else this.#reject(index, timestampMs, fault);
     }

@@ -39,6 +39,8 @@ interface HaNodeDeps {
   readonly logger: Pick<Logger, "info" | "warn">;
 }
 
+/** A renewal that was sent to a failed leader must be repeated well before other brokers consider its replica silent. */
+const claimTimeoutMs = 2_000;
 /** Renewals are recorded at this interval, in one command for all groups. */
 const flushIntervalMs = 1_000;
 /** The status must stay quick while another broker hangs. */
@@ -166,7 +168,7 @@ export class HaNode {
 
   /** Returns the replicas that were ever elected, and those that any broker has seen. */
   async replicaNames(): Promise<ReadonlySet<string>> {
-    const elected = [...this.#deps.log.groups.values()].flat().map(({ replica }) => replica);
+    const elected = [...this.#deps.log.state.groups.values()].flat().map(({ replica }) => replica);
     return new Set([...elected, ...(await this.#allSightings()).flatMap(({ replicas }) => replicas)]);
   }
 
@@ -299,7 +301,7 @@ export class HaNode {
 
   async #flush(): Promise<void> {
     try {
-      await this.#tracker.flush();
+      await this.#tracker.flush({ signal: AbortSignal.timeout(claimTimeoutMs) });
       this.#isFailing = false;
     } catch (error) {
       if (!this.#isFailing)

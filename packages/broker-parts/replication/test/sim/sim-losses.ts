@@ -26,12 +26,12 @@ export class SimLosses implements ClusterLosses {
     this.ledger.load();
   }
 
-  async exchangeWith(nodeId: string): Promise<"exchanged" | "failed"> {
+  async exchangeWith(nodeId: string): Promise<boolean> {
     const call = () => this.#network.exchangeLosses(this.#process, nodeId, this.ledger.encode());
     const records = await callWithin(this.#process, 500, call).catch(() => undefined);
-    if (records === undefined) return "failed";
+    if (records === undefined) return false;
     this.ledger.merge(records);
-    return "exchanged";
+    return true;
   }
 
   async receive(records: string): Promise<string> {

@@ -1,6 +1,6 @@
 import assert from "node:assert";
 import { announcedVersion, type ClusterCommand, type ClusterState } from "@mon/cluster";
-import { zoneQuorumSince } from "@mon/cluster/internal";
+import { oldestCommandVersion } from "@mon/cluster/internal";
 import { queryInstant } from "@mon/promql";
 import { SeededRandom, VirtualLoop } from "@mon/raft/testing";
 import type { SeriesRun } from "@mon/store";
@@ -201,7 +201,7 @@ export class Simulation implements SimWorld {
   }
 
   upgrade(): void {
-    this.order({ kind: "raiseCommandVersion", version: zoneQuorumSince });
+    this.order({ kind: "raiseCommandVersion", version: oldestCommandVersion });
   }
 
   boot(nodeId: string): void {
@@ -779,7 +779,7 @@ const parameters = {
   shardBucketMs: blockMs,
 };
 
-const version = announcedVersion("0.1.0", zoneQuorumSince);
+const version = announcedVersion("0.1.0", oldestCommandVersion);
 
 function facts(nodeId: string) {
   const address = `${nodeId}:1`;

@@ -1,5 +1,5 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import { isInvalidDocument } from "@mon/base/internal-errors";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
 import { type Board, type BoardChart, type BoardContent, type BoardsChange, layoutLimits } from "@mon/boards";
 import {
   chartsOf,
@@ -8,23 +8,15 @@ import {
   layoutOf,
   layoutWithCharts,
   parseLayout,
-  withoutExtensions,
 } from "@mon/boards/internal";
 import { parse } from "@mon/promql";
 import type { BoardService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
-import { type BoardStore, boardsPart } from "@mon/shared-state/internal";
+import { answered, boardsPart, type SharedLog } from "@mon/shared-state/internal";
 
-/**
- * Creates the handlers of `mon.v1.BoardService`.
- *
- * @param allowsExtensions - whether all brokers can store the history of boards and the settings that release 0.3 lacks
- */
-export function createBoardService(
-  store: BoardStore,
-  now: () => number,
-  allowsExtensions: () => boolean = () => false,
-): ServiceImpl<typeof BoardService> {
+/** Creates the handlers of `mon.v1.BoardService`. */
+export function createBoardService(log: SharedLog, now: () => number): ServiceImpl<typeof BoardService> {
+  const store = log.open(boardsPart);
   /** @param audited - what the audit log records; it has no queries, because they can be long */
   const commit = async (
     context: HandlerContext,
@@ -33,11 +25,16 @@ export function createBoardService(
   ): Promise<void> => {
     const { caller } = context.values.get(connectionKey);
     caller?.describe(audited);
-    await store.catchUp();
+    await answered(() => store.catchUp());
     const command = { atMs: now(), changedBy: caller?.identity, change: changeOf() };
     // Checking first keeps invalid commands out of the Raft log, and gives each refusal its own status code.
     boardsPart.apply(store.state, command);
-    await store.propose(command);
+    await answered(() =>
+      store.propose(command).catch((error: unknown) => {
+        // The command has passed the check, so a refusal means that a concurrent change came first.
+        throw error instanceof InvalidInputError ? new ConnectError(error.message, Code.Aborted) : error;
+      }),
+    );
   };
   const find = (name: string): Board | undefined => store.state.boards.find((each) => each.name === name);
   const stored = (name: string, withLayout: boolean) => {
@@ -83,7 +80,7 @@ export function createBoardService(
         name,
         revision,
         content: contentOf(newName, request, find(name)),
-        ...(allowsExtensions() && { keepsHistory: true }),
+        keepsHistory: true,
       }));
       return stored(newName, layout !== undefined);
     },
@@ -96,8 +93,7 @@ export function createBoardService(
     convertGrafanaDashboard({ json }, context) {
       context.values.get(connectionKey).caller?.describe({ characters: json.length });
       try {
-        const converted = convertGrafanaDashboard(json, syntaxProblem);
-        return allowsExtensions() ? converted : withoutExtensions(converted);
+        return convertGrafanaDashboard(json, syntaxProblem);
       } catch (error) {
         throw isInvalidDocument(error) ? ConnectError.from(error, Code.InvalidArgument) : error;
       }

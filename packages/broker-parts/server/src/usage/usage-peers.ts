@@ -1,5 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Client, ConnectRouter } from "@connectrpc/connect";
+import { ConnectError } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
 import { type ListUsageResponseSchema, UsagePeerService } from "@mon/proto";
 import { matcherMessages, matchersOf } from "@mon/rpc";
@@ -8,7 +9,6 @@ import {
   type MemberGate,
   type PeerCluster,
   type Peers,
-  peerFailure,
   peersOf,
   servePeers,
 } from "@mon/rpc/internal";
@@ -62,7 +62,7 @@ export class UsagePeers {
       : [];
   }
 
-  /** Lists the limited hosts of the other members. Never rejects: unreachable members and older releases are skipped. */
+  /** Lists the limited hosts of the other members. Never rejects: unreachable members are skipped. */
   async limitedHosts(): Promise<LimitedHostFacts[]> {
     const { responses } = await callPeers(this.#peers, limitedCall, (peer, { nodeId, options }) =>
       peer.listLimitedHosts({ nodeId }, options),
@@ -103,8 +103,7 @@ export class UsagePeers {
       if (host !== undefined) yield host;
     } catch (error) {
       signal?.throwIfAborted();
-      const { isOlderRelease, reason } = peerFailure(id, error);
-      const cause = isOlderRelease ? "it runs an older release: finish the upgrade" : reason;
+      const cause = ConnectError.from(error).rawMessage;
       yield { hostId: "", series: [], recentMs: 0, missing: [`the store of ${id} is not counted: ${cause}`] };
     }
   }

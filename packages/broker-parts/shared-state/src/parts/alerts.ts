@@ -8,11 +8,10 @@ import {
   type Silence,
 } from "@mon/alerts/agreed";
 import { InvalidInputError } from "@mon/base/internal-errors";
-import { alertRoutingSince } from "@mon/cluster";
 import type { Collection, SharedPart } from "../part.ts";
 
 type Command = AlertsCommand<AlertsChange | AcknowledgementChange>;
-type Items = Pick<AlertsFsm, "rules" | "silences"> & Partial<Pick<AlertsFsm, "acknowledgements">>;
+type Items = Pick<AlertsFsm, "rules" | "silences" | "acknowledgements">;
 
 const format = 1;
 
@@ -36,10 +35,10 @@ const silences: Collection<Items, Command> = {
 const acknowledgements: Collection<Items, Command> = {
   name: "acknowledgements",
   restoredWith: "state",
-  save: (state) => encodeItems([...(state.acknowledgements?.values() ?? [])]),
+  save: (state) => encodeItems([...state.acknowledgements.values()]),
   *additions(saved, state, { nowMs }) {
     const missing = decodeItems<Acknowledgement>(saved).filter(
-      ({ fingerprint }) => state.acknowledgements?.has(fingerprint) === false,
+      ({ fingerprint }) => !state.acknowledgements.has(fingerprint),
     );
     // One request may have acknowledged thousands of alerts, and one command adds them.
     const requests = Map.groupBy(missing, (each) =>
@@ -79,9 +78,6 @@ export const alertCollections: readonly Collection<Items, Command>[] = [silences
 export const alertsPart: SharedPart<AlertsFsm, AlertsFsm, Command, undefined> = {
   number: 3,
   since: 3,
-  sinceOf: ({ change }) => ("baseHash" in change || "alerts" in change ? alertRoutingSince : undefined),
-  encodeWithoutAuthor: ({ atMs, change: { changedBy: _, ...change } }) =>
-    encodeAlertsCommand({ atMs, change }),
   create: (changed) => new AlertsFsm(() => changed(undefined)),
   encode: encodeAlertsCommand,
   stateOf: (machine) => machine,

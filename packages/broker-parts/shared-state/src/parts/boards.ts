@@ -9,8 +9,6 @@ import {
   encodeBoards,
   encodeBoardsCommand,
 } from "@mon/boards";
-import { hasLayout, isExtended } from "@mon/boards/internal";
-import { boardExtensionsSince, boardLayoutsSince } from "@mon/cluster";
 import type { Collection, SharedPart } from "../part.ts";
 
 const codes = {
@@ -48,9 +46,6 @@ const boards: Collection<BoardsState, BoardsCommand> = {
 export const boardsPart: SharedPart<BoardsFsm, BoardsState, BoardsCommand> = {
   number: 5,
   since: 8,
-  sinceOf: ({ change }) =>
-    isExtended(change) ? boardExtensionsSince : hasLayout(change) ? boardLayoutsSince : undefined,
-  encodeWithoutAuthor: ({ atMs, change }) => encodeBoardsCommand({ atMs, change }),
   create: () => new BoardsFsm(),
   encode: encodeBoardsCommand,
   stateOf: ({ state }) => state,

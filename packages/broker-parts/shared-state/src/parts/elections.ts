@@ -1,10 +1,4 @@
-import {
-  type Claim,
-  decodeClaims,
-  ElectionsFsm,
-  encodeClaims,
-  haElectionsSince,
-} from "@mon/cluster/internal-ha";
+import { type Claim, decodeClaims, ElectionsFsm, encodeClaims } from "@mon/cluster/internal-ha";
 import type { Collection, SharedPart } from "../part.ts";
 
 /** Backups omit the elections, because a restored broker should elect the replicas that write to it now. */
@@ -20,7 +14,7 @@ const elections: Collection<ElectionsFsm, readonly Claim[]> = {
 /** The elected replicas of HA pairs. */
 export const electionsPart: SharedPart<ElectionsFsm, ElectionsFsm, readonly Claim[]> = {
   number: 6,
-  since: haElectionsSince,
+  since: 11,
   create: () => new ElectionsFsm(),
   encode: encodeClaims,
   stateOf: (machine) => machine,

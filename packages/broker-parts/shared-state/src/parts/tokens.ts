@@ -5,11 +5,9 @@ import {
   ClusterFsm,
   type CommandOf,
   encodeCommand,
-  operatorsSince,
   revokeToken,
   type TokenState,
 } from "@mon/cluster";
-import { authorsSince } from "@mon/cluster/internal";
 import { z } from "zod";
 import type { Collection, SharedPart } from "../part.ts";
 
@@ -67,10 +65,6 @@ const tokens: Collection<TokenState, TokenCommand> = {
 export const tokensPart: SharedPart<ClusterFsm, TokenState, TokenCommand> = {
   number: 0,
   since: 1,
-  sinceOf(command) {
-    if (command.kind !== "addToken") return undefined;
-    return command.userHeader === undefined ? command.isOperator && operatorsSince : authorsSince;
-  },
   create: () => new ClusterFsm(),
   encode: encodeCommand,
   stateOf: ({ state }) => state,

@@ -125,9 +125,7 @@ export class BackupNode {
   /** Whether any broker may be restoring a backup. That includes a live one that is too busy to respond. Never rejects. */
   async isRestoring(): Promise<boolean> {
     const failures = await this.#askOthers();
-    const isBusy = ({ peerId, isOlderRelease }: PeerFailure): boolean =>
-      !isOlderRelease && this.#deps.cluster!.isHeard(peerId);
-    return this.#restoringMs("any") > 0 || failures.some(isBusy);
+    return this.#restoringMs("any") > 0 || failures.some(({ peerId }) => this.#deps.cluster!.isHeard(peerId));
   }
 
   #restoringMs(broker: "own" | "any"): number {

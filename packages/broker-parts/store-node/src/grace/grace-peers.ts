@@ -44,8 +44,7 @@ export class GracePeers {
         this.#grace.receive(peerId, record);
       },
     );
-    // A broker of an older version has no grace period, so there is nothing to wait for.
-    const absent = failures.flatMap(({ peerId, isOlderRelease }) => (isOlderRelease ? [] : peerId));
+    const absent = failures.map(({ peerId }) => peerId);
     // A broker that has not received the cluster's state yet sees no members at all.
     const isAlone = ids.length === 0 && members.has(this.#brokerId);
     this.#hasExchanged ||= isAlone || absent.length < ids.length;

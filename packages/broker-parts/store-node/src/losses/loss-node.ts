@@ -18,7 +18,7 @@ import type { CreatedStore } from "../create-store.ts";
 import type { Migrations } from "../migrations.ts";
 import { StoreIdFile } from "../store-id-file.ts";
 import { lossFile } from "./loss-file.ts";
-import { type ExchangeOutcome, type LossCluster, LossPeers } from "./loss-peers.ts";
+import { type LossCluster, LossPeers } from "./loss-peers.ts";
 import { stampFile } from "./stamp-file.ts";
 import { StampPeers } from "./stamp-peers.ts";
 import { StoreStamps } from "./store-stamps.ts";
@@ -165,9 +165,9 @@ export class LossNode {
     if (this.ledger.ofFormerStores.length > 0) await this.#peers?.spread();
   }
 
-  async exchangeWith(nodeId: string): Promise<ExchangeOutcome> {
+  async exchangeWith(nodeId: string): Promise<boolean> {
     await this.#stampPeers?.exchangeWith(nodeId);
-    return (await this.#peers?.exchangeWith(nodeId)) ?? "failed";
+    return (await this.#peers?.exchangeWith(nodeId)) ?? false;
   }
 
   /** Lists the open records, except for the copies of brokers that have left: the ring change has replaced or recorded those. */

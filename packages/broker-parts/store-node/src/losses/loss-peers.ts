@@ -19,9 +19,6 @@ export interface LossCluster extends Omit<PeerCluster<typeof LossPeerService>, "
   isHeard(nodeId: string): boolean;
 }
 
-/** A member of an earlier release has no ledger, and gives `unsupported`. */
-export type ExchangeOutcome = "exchanged" | "unsupported" | "failed";
-
 const timeoutMs = 3_000;
 
 /** Replicates a ledger. A broker exchanges it with each member after its start and after each change, until that succeeds. */
@@ -45,15 +42,14 @@ export class LossPeers {
     const ids = [...members.keys()].filter(
       (id) => id !== this.#peers.nodeId && this.#sent.get(id) !== this.#ledger.revision,
     );
-    return (await this.#exchange(ids)).flatMap(({ peerId, isOlderRelease }) =>
-      isOlderRelease || members.get(peerId)?.state === "left" ? [] : peerId,
+    return (await this.#exchange(ids)).flatMap(({ peerId }) =>
+      members.get(peerId)?.state === "left" ? [] : peerId,
     );
   }
 
-  async exchangeWith(id: string): Promise<ExchangeOutcome> {
-    const [failure] = await this.#exchange([id]);
-    if (failure === undefined) return "exchanged";
-    return failure.isOlderRelease ? "unsupported" : "failed";
+  /** @returns whether the member has responded */
+  async exchangeWith(id: string): Promise<boolean> {
+    return (await this.#exchange([id])).length === 0;
   }
 
   async #exchange(ids: readonly string[]): Promise<PeerFailure[]> {
@@ -63,7 +59,6 @@ export class LossPeers {
       this.#ledger.merge((await peer.exchangeLosses(request, call.options)).records);
       this.#sent.set(call.peerId, revision);
     });
-    for (const { peerId, isOlderRelease } of failures) if (isOlderRelease) this.#sent.set(peerId, revision);
     return failures;
   }
 

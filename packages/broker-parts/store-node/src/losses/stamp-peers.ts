@@ -63,6 +63,6 @@ export class StampPeers {
       // A member keeps its stamp of an earlier run until it learns that this broker has checked it.
       if (checked?.runId !== current?.runId || checked?.count !== current?.count) await send(reply);
     });
-    if (failures.every(({ isOlderRelease }) => isOlderRelease)) this.#sent.set(id, current?.count ?? 0);
+    if (failures.length === 0) this.#sent.set(id, current?.count ?? 0);
   }
 }
