@@ -15,6 +15,8 @@ type MemberParts = Parameters<ClusterMember["start"]>[0];
 /** How a member of a {@link TestCluster} is made. */
 export interface TestMemberOptions {
   readonly args?: readonly string[];
+  /** The default is any free port. */
+  readonly peerPort?: number | undefined;
   /** The CA that signs the member's certificate. Without it, the member does not use TLS. */
   readonly authority?: TestAuthority;
   /** The node id in the certificate. The default is the member's own. */
@@ -106,7 +108,7 @@ export class TestCluster implements AsyncDisposable {
     const dataDir = this.dataDirOf(nodeId);
     const files = await this.#tlsFiles(nodeId, options);
     const set = [
-      ...[`nodeId=${nodeId}`, `dataDir=${dataDir}`, "cluster.listenPort=0"],
+      ...[`nodeId=${nodeId}`, `dataDir=${dataDir}`, `cluster.listenPort=${options.peerPort ?? 0}`],
       isFirst ? "cluster.bootstrap=true" : `cluster.join=${this.seed}`,
       ...files,
       ...(options.args ?? []),

@@ -214,7 +214,6 @@ it.each(seeds)(
     const select: Select = (selector) =>
       reader.scan(
         selector,
-        model,
         (reasons) => expect(reasons).toEqual([]),
         async () => {},
       );

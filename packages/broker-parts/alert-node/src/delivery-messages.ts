@@ -33,12 +33,17 @@ export function deliveryMessage(
 /** Applies a request's filters and limit to the deliveries of all brokers, which have already filtered them by labels. */
 export function selectDeliveries(
   deliveries: readonly DeliveryMessage[],
-  { receiver, failedOnly, limit }: ListDeliveriesRequest,
+  { labels, receiver, failedOnly, limit }: ListDeliveriesRequest,
 ): DeliveryMessage[] {
-  return deliveries
-    .filter((delivery) => isOfReceiver(delivery.receiver ?? "", receiver))
-    .filter(({ delivered, partial }) => !failedOnly || !delivered || partial)
-    .slice(0, limit || undefined);
+  const byLabels = Object.keys(labels).length > 0;
+  return (
+    deliveries
+      .filter((delivery) => isOfReceiver(delivery.receiver ?? "", receiver))
+      .filter(({ delivered, partial }) => !failedOnly || !delivered || partial)
+      // The counts cover only the alerts that have the labels.
+      .filter(({ firingCount = 0, resolvedCount = 0 }) => !byLabels || firingCount + resolvedCount > 0)
+      .slice(0, limit || undefined)
+  );
 }
 
 /** Returns whether a request's `receiver` selects a name. It may be empty, the name itself, or `team` for `team/slack[0]`. */

@@ -118,14 +118,3 @@ it.each([
   clock.jump(downtimeMs);
   expect(secondsUntilReady("a")).toBe(expected);
 });
-
-it.each([
-  [[], ["a"]],
-  [["log"], ["", "a"]],
-])("brokers of version 0.3 with the integrations %j leave the owners %j", (integrations, expected) => {
-  for (const id of ["b", "c"]) {
-    running.delete(id);
-    running.get("a")!.asking(id)(create(SyncAlertsResponseSchema, { status: { integrations } }));
-  }
-  expect(owners()).toEqual(expected);
-});

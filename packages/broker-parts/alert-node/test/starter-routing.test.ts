@@ -1,5 +1,4 @@
 import type { MemoryRuleStore, WebhookMessage } from "@mon/alerts";
-import type { ClusterState } from "@mon/cluster";
 import { Labels } from "@mon/promql";
 import { AlertState } from "@mon/proto";
 import { pino } from "pino";
@@ -112,10 +111,9 @@ it("of two alerts with the same labels, the user's is sent", async () => {
 });
 
 it.each([
-  ["gives the labels", 12, false, ['{team="db"}']],
-  ["gives none while a member has an older release", 11, false, []],
-  ["gives none if the store hangs", 12, true, []],
-])("the lookup of targets %s", async (_, commandVersion, hangs, expected) => {
+  ["gives the labels", false, ['{team="db"}']],
+  ["gives none if the store hangs", true, []],
+])("the lookup of targets %s", async (_, hangs, expected) => {
   const clock = new VirtualClock(0);
   const answer = {
     samples: [{ labels: labelsOf({ instance: "db-1:9100", team: "db" }), value: 0 }],
@@ -125,8 +123,6 @@ it.each([
   const found = createTargetLabels({
     store: { query: () => (hangs ? new Promise(() => {}) : Promise.resolve(answer)) },
     config: () => configOf({ alertmanagers: ["http://127.0.0.1:9"] }).alerts,
-    // The lookup reads no other field.
-    cluster: { state: { commandVersion } as ClusterState },
     clock,
     logger: pino({ enabled: false }),
   })([labelsOf(hostDown)], 0);

@@ -16,8 +16,8 @@ import {
 import { expect, it, onTestFinished } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { QueryReads } from "../src/copies/query-reads.ts";
 import { createReplicaService, type ReplicaServiceDeps } from "../src/copies/replica-service.ts";
+import { scanOf } from "../src/copies/scans.ts";
 
 const ids = ["a", "b", "c"];
 const hostId = "web-1";
@@ -65,27 +65,15 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     servers.get(id)!.serve();
   }
   const absent = new Set<string>();
-  /** These brokers ignore the fields of a scan that the previous release does not know. */
-  const older = new Set<string>();
   const clientOf = (id: string) => {
     if (absent.has(id)) throw new Error("does not answer");
     const deps = { server: servers.get(id), gate: { assertMember() {} } } as unknown as ReplicaServiceDeps;
-    const own = createReplicaService(deps);
-    const unknown = older.has(id) && { withFlags: false, subset: undefined, hostSamplesMax: 0 };
     const transport = createRouterTransport(({ service }) =>
-      service(ReplicaService, {
-        ...own,
-        scanReplicas: (request, context) => own.scanReplicas({ ...request, ...unknown }, context),
-      }),
+      service(ReplicaService, createReplicaService(deps)),
     );
     return createClient(ReplicaService, transport);
   };
-  const reads = new QueryReads("a", clientOf);
-  onTestFinished(() => reads.end());
-  const peers = (id: string): ReadPeer => reads.of(id);
-  async function* hosts() {
-    yield { hostId, series: [{ name: "load", labels: [], kind: 0 as const }] };
-  }
+  const peers = (id: string): ReadPeer => ({ scan: (request) => scanOf(clientOf(id), "a", request) });
   const missing: string[] = [];
   async function read() {
     const [host] = await scan(reduction);
@@ -98,7 +86,6 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     const reader = new UnionReader({ book, peers, clock }, { equalCopies, batchSamples: 1_000 });
     return reader.scan(
       { range, reduction, ...options },
-      { series: hosts },
       (reasons) => missing.push(...reasons),
       async () => {},
     );
@@ -114,7 +101,7 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     } as const;
     return (await scan(last))[0]!.runs[0]!;
   }
-  return { read, stream, scan, scanLastValues, absent, older, missing, clientOf, stores, book };
+  return { read, stream, scan, scanLastValues, absent, missing, clientOf, stores, book };
 }
 
 it("R23: each sample of a closed block counts once, though two owners have it", async () => {
@@ -221,22 +208,18 @@ it("R23: a scan whose hosts are released gives the same samples in less memory",
   expect(kept).toEqual(found);
 });
 
-it.each([[[]], [["b"]]])(
-  "R23: a scan returns and folds the flags that only one member has; older members: %j",
-  async (olderIds) => {
-    const { stream, stores, older, book } = await cluster();
-    for (const id of olderIds) older.add(id);
-    const atMs = blocks.find((ms) => book.topology.inForce.owners(hostId, ms).includes("b"))!;
-    await stores.get("b")!.write([fragmentFromSamples(hostId, atMs, [{ name: "load", value: 0, flags: 1 }])]);
-    const [host] = await collect(stream(undefined, { withFlags: true }));
-    const { timestampsMs, flags } = host!.runs[0]!;
-    expect(timestampsMs).toHaveLength(totals.samples);
-    expect([...timestampsMs.filter((_, i) => flags?.[i] === 1)]).toEqual([atMs]);
-  },
-);
+it("R23: a scan returns and folds the flags that only one member has", async () => {
+  const { stream, stores, book } = await cluster();
+  const atMs = blocks.find((ms) => book.topology.inForce.owners(hostId, ms).includes("b"))!;
+  await stores.get("b")!.write([fragmentFromSamples(hostId, atMs, [{ name: "load", value: 0, flags: 1 }])]);
+  const [host] = await collect(stream(undefined, { withFlags: true }));
+  const { timestampsMs, flags } = host!.runs[0]!;
+  expect(timestampsMs).toHaveLength(totals.samples);
+  expect([...timestampsMs.filter((_, i) => flags?.[i] === 1)]).toEqual([atMs]);
+});
 
-it("R23: a large host is read in shards of whole series, also with an older or an absent member (P5)", async () => {
-  const { stream, stores, older, absent, missing, book } = await cluster();
+it("R23: a large host is read in shards of whole series, also with an absent member (P5)", async () => {
+  const { stream, stores, absent, missing, book } = await cluster();
   for (const block of blocks.slice(1, 7)) {
     const atMs = blockStart("db-1", block);
     const fragments = Array.from({ length: 300 }, (_, i) =>
@@ -252,7 +235,7 @@ it("R23: a large host is read in shards of whole series, also with an older or a
     runs.map(({ series, timestampsMs, values }) => `${hostId} ${series.name} ${timestampsMs} ${values}`);
   const whole = await collect(stream());
   expect(whole.map(({ runs }) => runs.length)).toEqual([12, 1]);
-  for (const change of [() => {}, () => older.add("b"), () => absent.add("c")]) {
+  for (const change of [() => {}, () => absent.add("c")]) {
     change();
     const found: string[] = [];
     for await (const result of stream(undefined, { splitsHosts: true })) {
@@ -274,15 +257,17 @@ it("members leave out the series outside a subset", async () => {
   expect([(await select(0)).length, (await select(1)).length]).toEqual([0, 1]);
 });
 
-it("serves the selections of brokers that cannot scan", async () => {
+it("answers the reads of one host that brokers of 0.5.0 make", async () => {
   const { clientOf } = await cluster();
   async function* request() {
-    const selection = { hosts: [hostId], startMs: BigInt(range.startMs), endMs: BigInt(range.endMs) };
-    yield { caller: { nodeId: "a", epoch: 1n }, selection };
+    const times = { startMs: BigInt(range.startMs), endMs: BigInt(range.endMs) };
+    for (const id of [hostId, "unknown"]) yield { caller: { nodeId: "a", epoch: 1n }, hostId: id, ...times };
   }
   let samples = 0;
-  for (const id of ids)
-    for await (const { selected } of clientOf(id).readReplicas(request()))
-      for (const { values } of selected!.hosts.flatMap(({ series }) => series)) samples += values.length / 8;
+  for (const id of ids) {
+    const messages = await collect(clientOf(id).readReplicas(request()));
+    for (const { values } of messages.flatMap(({ columns }) => columns)) samples += values.length / 8;
+    expect(messages.flatMap(({ status }) => status ?? [])).toMatchObject([{ epoch: 1n }, { epoch: 1n }]);
+  }
   expect(samples).toBe(2 * totals.samples);
 });

@@ -69,7 +69,8 @@ describe.concurrent("members that share a store", { timeout }, () => {
 
   it("know who may call them by the time that they have started", async () => {
     await using cluster = await TestCluster.create("shared");
-    for (const nodeId of ["a", "b", "c"]) expect((await cluster.start(nodeId)).knowsTokens).toBe(true);
+    for (const nodeId of ["a", "b", "c"])
+      expect((await cluster.start(nodeId)).consensus.knowsTokens).toBe(true);
   });
 
   it("know after a change all that was agreed on with it", async () => {

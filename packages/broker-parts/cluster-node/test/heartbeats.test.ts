@@ -216,6 +216,7 @@ describe("signs of a split", () => {
 describe("after a stall of this process", () => {
   const members = () => ({
     silentMsOf: (id: string) => heartbeats.silentMsOf(id),
+    impairmentOf: () => undefined,
     isExcused: (id: string) => heartbeats.isExcused(id),
   });
 

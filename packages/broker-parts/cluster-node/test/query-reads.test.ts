@@ -1,26 +1,12 @@
-import {
-  type Client,
-  Code,
-  ConnectError,
-  createClient,
-  createRouterTransport,
-  type Interceptor,
-} from "@connectrpc/connect";
+import { type Client, createClient, createRouterTransport, type Interceptor } from "@connectrpc/connect";
 import { type ClusterState, emptyClusterState } from "@mon/cluster";
 import { ByteBudget } from "@mon/intake";
 import { ReplicaService } from "@mon/proto";
 import { queryLatest, queryRange } from "@mon/query";
 import { WatchHub } from "@mon/rpc";
-import {
-  fragmentFromSamples,
-  type HostRuns,
-  Kind,
-  MemoryStore,
-  type MetricStore,
-  selectByHost,
-} from "@mon/store";
+import { fragmentFromSamples, type HostRuns, Kind, MemoryStore } from "@mon/store";
 import { expect, it, vi } from "vitest";
-import { QueryReads } from "../src/copies/query-reads.ts";
+import { collect } from "../../../../tools/harness/collect.ts";
 import { Replication } from "../src/copies/replication.ts";
 import { PeerGate } from "../src/peers/peer-gate.ts";
 
@@ -40,15 +26,10 @@ const state: ClusterState = {
 };
 const gate = new PeerGate({ state: () => state, isSecure: false, audit: { refused: () => {} } });
 
-class SelectingStore extends MemoryStore {
-  readonly selectsFlags = true;
-  readonly select: NonNullable<MetricStore["select"]> = (selector) => selectByHost(this, selector);
-}
-
 /** Two brokers, each with a store of its own; calls are noted by name. */
 class Pair implements AsyncDisposable {
   readonly calls: string[] = [];
-  readonly stores = { a: new SelectingStore(), b: new SelectingStore() };
+  readonly stores = { a: new MemoryStore(), b: new MemoryStore() };
   readonly brokers = { a: this.#broker("a", "b"), b: this.#broker("b", "a") };
 
   async start(): Promise<void> {
@@ -133,7 +114,7 @@ it("a query over a thousand hosts costs one call to each other broker", async ()
   expect(pair.calls.filter((name) => /^(Scan|Read)Replicas$/.test(name))).toEqual(["ScanReplicas"]);
 });
 
-it("a selection of many hosts whose copies differ is two requests to each other broker, and gives what reads of each host do", async () => {
+it("a selection of many hosts whose copies differ is two requests to each other broker, and gives what one store with all reports does", async () => {
   await using pair = new Pair();
   await pair.start();
   const stale = { value: Number.NaN, nan: { high: 0x7ff0_0000, low: 2 } };
@@ -171,33 +152,14 @@ it("a selection of many hosts whose copies differ is two requests to each other 
     "ScanReplicas",
     "ScanReplicas",
   ]);
-  expect(selected).toEqual(await bitsOf(selectByHost(pair.brokers.a.view(), selector)));
+  const all = new MemoryStore();
+  await all.open();
+  for (const store of Object.values(pair.stores))
+    for await (const partition of store.partitions())
+      await all.write(await collect(store.exportPartition(partition)));
+  expect(selected).toEqual(await bitsOf(all.select(selector)));
 
   const latest = vi.spyOn(pair.stores.b, "latest");
   await queryLatest(view, { hostIds: ["web-1"], matchers, valuesSinceMs: startMs });
   expect(latest).toHaveBeenCalledWith(["web-1"], expect.objectContaining({ source: matchers }), startMs);
-});
-
-it("a broker whose call broke off is asked again on another", async () => {
-  let calls = 0;
-  const transport = createRouterTransport(({ rpc }) => {
-    rpc(ReplicaService.method.readReplicas, async function* (requests) {
-      calls++;
-      for await (const { hostId } of requests) {
-        if (hostId === "bad") throw new ConnectError("it is gone", Code.Unavailable);
-        yield { status: { epoch: 1n }, missing: [hostId] };
-      }
-    });
-  });
-  const client = createClient(ReplicaService, transport);
-  const reads = new QueryReads("a", () => client);
-  const read = (hostId: string) => reads.of("b").read({ epoch: 1, hostId, startMs: 0, endMs: 1 });
-  const answerOf = (hostId: string) => ({ status: "ok", value: { missing: [hostId] } });
-  const both = await Promise.all([read("web-1"), read("web-2")]);
-  expect(both).toMatchObject([answerOf("web-1"), answerOf("web-2")]);
-  const broken = [read("bad"), read("web-3")];
-  for (const each of broken) await expect(each).rejects.toThrow();
-  expect(await read("web-4")).toMatchObject(answerOf("web-4"));
-  expect(calls).toBe(2);
-  reads.end();
 });

@@ -91,8 +91,9 @@ describe("a part that came later", { timeout: 300_000 }, () => {
 
   it("is not written to while a member does not know it, and is once that member was upgraded", async () => {
     await using cluster = await TestCluster.create("shared");
-    const a = await cluster.start("a", { parts });
     const older = await cluster.start("b");
+    const a = await cluster.start("a", { parts });
+    const upgraded = { parts, peerPort: older.peerPort };
     const versionOf = () => a.state.commandVersion;
     await vi.waitFor(
       () => expect([versionOf(), a.state.ring.members.length]).toEqual([knownVersion, 2]),
@@ -103,7 +104,7 @@ describe("a part that came later", { timeout: 300_000 }, () => {
     await vi.waitFor(() => expect(older.consensus.stateHash()).toBe(a.consensus.stateHash()), waiting);
 
     await older.stop();
-    const b = await cluster.start("b", { parts });
+    const b = await cluster.start("b", upgraded);
     const changes: (string | undefined)[] = [];
     b.consensus.part(notes).subscribe((added) => changes.push(added));
     // First it is called for all that there is.
@@ -118,7 +119,7 @@ describe("a part that came later", { timeout: 300_000 }, () => {
       "c runs 0.1.0, which does not know what the other brokers have agreed on",
     );
     await b.stop();
-    const again = await cluster.start("b", { parts });
+    const again = await cluster.start("b", upgraded);
     await vi.waitFor(() => expect(again.consensus.part(notes).machine.texts).toEqual(["one"]), waiting);
     expect(cluster.failures).toEqual([]);
   });
@@ -158,7 +159,8 @@ describe("boards", { timeout: 300_000 }, () => {
       consensus.sharedLog.open(boardsPart),
     );
     const create = { atMs: 1, change: { type: "create", content: { name: "Shop", charts: [] } } } as const;
-    await vi.waitFor(() => b!.propose(create), waiting);
+    await a!.propose(create);
+    await b!.catchUp();
     expect(b!.state.boards).toMatchObject([{ name: "Shop", revision: 1 }]);
     const results = await Promise.allSettled(
       [a!, b!].map((boards, index) => {

@@ -167,9 +167,9 @@ it.each(seeds)(
         );
         for (const selector of [{ matchers }, { matchers, range }])
           expect(new Set(await catalogue.labelValues("pod", selector, complain))).toEqual(pods);
-        expect(
-          await samplesOf(reader.scan({ matchers, range }, catalogue, complain, async () => {})),
-        ).toEqual(await samplesOf(selectSamples(model, { matchers, range })));
+        expect(await samplesOf(reader.scan({ matchers, range }, complain, async () => {}))).toEqual(
+          await samplesOf(selectSamples(model, { matchers, range })),
+        );
       }
     }
     expect(handedOff).toBeGreaterThan(0);

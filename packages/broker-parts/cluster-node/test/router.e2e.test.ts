@@ -86,7 +86,7 @@ class Brokers implements AsyncDisposable {
         create(ReportSchema, { hostId, timestampMs: BigInt(startMs), samples: [{ name: "up", value }] }),
       ),
     );
-    return await this.intakes.get(nodeId)!.submit(reports);
+    return await this.intakes.get(nodeId)!.native.submit(reports);
   }
 
   /** Who owns each host's report. */

@@ -237,7 +237,7 @@ it("keeps the first change of labels, also after a restart and in a new cluster"
   await part.propose(change);
   await part.propose({ sinceMs: 0, hasClassicHistograms: false });
   expect(logIn(cluster.dataDirOf("a")).open(labelChangePart).state).toEqual(change);
-  const agreed = (await cluster.start("a")).sharedLog.open(labelChangePart);
+  const agreed = (await cluster.start("a")).consensus.sharedLog.open(labelChangePart);
   await agreed.propose({ sinceMs: 0, hasClassicHistograms: false });
   expect(agreed.state).toEqual(change);
 });

@@ -39,10 +39,17 @@ describe("the episodes of a host", () => {
 
 it("adds up the rejections of all brokers, and names those that do not answer", async () => {
   const group = { hostId: "a", name: "x" };
-  const other = { ...group, reason: Reason.VALUE_NAN, count: 3n, firstMs: 20n, lastMs: 40n, message: "new" };
+  const other = {
+    ...group,
+    cause: "value_nan",
+    protocol: "mon",
+    count: 3n,
+    firstMs: 20n,
+    lastMs: 40n,
+    message: "new",
+  };
   const log = new RejectionLog(() => 10);
-  // The other broker runs an earlier release, which sends no cause and no protocol.
-  log.record("value_nan", 2, { ...group, protocol: "unknown", address: "", message: "old" });
+  log.record("value_nan", 2, { ...group, protocol: "mon", address: "", message: "old" });
   const rejections = new Rejections({
     nodeId: "b1",
     log: () => log,

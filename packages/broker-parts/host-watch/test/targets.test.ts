@@ -91,7 +91,7 @@ it("lists each agent of a cluster once, and says what is missing", async () => {
   expect(agents.map(({ hostId }) => hostId)).toEqual(["large", "moved"]);
   expect(urlsOf(agents)).toEqual(["new"]);
   expect(missing).toEqual([
-    "old runs an older release: finish the upgrade",
+    expect.stringContaining("old did not respond"),
     "the list is too long, and lacks 2 of the targets",
   ]);
   expect(await nodes.get("one")!.problems()).toEqual(["agent large: no?DNS"]);

@@ -1,7 +1,6 @@
 import type {
   ChangeLog,
   HostEntry,
-  HostReader,
   HostsRequest,
   Inventory,
   Querier,
@@ -21,7 +20,7 @@ export interface HostsPage {
 }
 
 /** The data source of one query. It collects the reasons why results may be incomplete, so each query needs its own view. */
-export interface QueryView extends Querier, HostReader, Inventory, QueryShortcuts {
+export interface QueryView extends Querier, Inventory, QueryShortcuts {
   /** Like `hosts`, but also returns the total number of hosts. */
   hostsPage(request: HostsRequest): Promise<HostsPage>;
   /**
@@ -83,7 +82,7 @@ export interface OpenedShare {
 export class StoreSource implements QuerySource {
   readonly #view: QueryView;
 
-  constructor(store: Querier & HostReader & Inventory & QueryShortcuts & StatsReporter) {
+  constructor(store: Querier & Inventory & QueryShortcuts & StatsReporter) {
     this.#view = {
       get isLatestCostly(): boolean {
         return store.isLatestCostly;
@@ -91,7 +90,6 @@ export class StoreSource implements QuerySource {
       askChanges: (signal) => store.askChanges(signal),
       series: (selector) => store.series(selector),
       select: (selector) => store.select(selector),
-      read: (request) => store.read(request),
       targets: (selector) => store.targets(selector),
       // Metric names come from `metrics`, which may judge a range less strictly than `series` does.
       labelValues: async (label, selector) =>

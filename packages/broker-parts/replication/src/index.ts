@@ -32,7 +32,6 @@ export {
   type HandOverStep,
   type Propose,
 } from "./hand-over.ts";
-export type { UnionReadRequest } from "./legacy/host-reader.ts";
 export type { LostData } from "./lost-data.ts";
 export { OwnPart } from "./own-part.ts";
 export {
@@ -50,12 +49,9 @@ export type {
   PartitionsRequest,
   PartsRequest,
   Peer,
-  PeerColumns,
-  PeerReadRequest,
   PeerReply,
   PeerRuns,
   PeerScanRequest,
-  PeerSelectRequest,
   PeersById,
   PulledPart,
   ReadPeer,

@@ -1,11 +1,9 @@
 import type {
   Fragment,
   HostRuns,
-  Matcher,
   Partition,
   Reduction,
   SampleSelector,
-  SeriesColumn,
   TimeRange,
   WriteFate,
 } from "@mon/store";
@@ -23,33 +21,6 @@ export interface OfEpoch {
 /** Fragments for the receiver to store. The receiver never forwards them (R21). */
 export interface WriteRequest extends OfEpoch {
   readonly fragments: readonly Fragment[];
-}
-
-/** Requests a time range of one host. The reader must keep the range small enough for one reply. */
-export interface PeerReadRequest extends OfEpoch, TimeRange {
-  readonly hostId: string;
-  /** Restricts the reply to matching series. Without it, all series are sent. */
-  readonly matchers?: readonly Matcher[];
-}
-
-/** The samples that one member holds of a host. */
-export interface PeerColumns {
-  /** Columns of the same series do not overlap in time. */
-  readonly columns: readonly SeriesColumn[];
-  readonly conflicts: number;
-  /** Human-readable descriptions of data that the member knows to be lost. */
-  readonly missing: readonly string[];
-}
-
-/** Requests a time range of many hosts. The reader must keep the request small enough for one reply. */
-export interface PeerSelectRequest extends OfEpoch, TimeRange {
-  readonly hostIds: readonly string[];
-  readonly matchers: readonly Matcher[];
-  readonly reduction?: Reduction | undefined;
-  /** The id of the receiver. If set, the receiver reduces only the blocks of which it is first owner, and sends ids for the others. */
-  readonly owner?: string | undefined;
-  /** Aborted when the answer is no longer wanted. */
-  readonly signal: AbortSignal;
 }
 
 /** Requests all samples that match a selector. */
@@ -77,7 +48,7 @@ export interface DigestRequest {
 /** The samples that one member holds of many hosts. */
 export interface PeerRuns {
   /** A host, and a series of a host, may appear several times. Their samples do not overlap. */
-  readonly hosts: readonly (Pick<HostRuns, "hostId" | "runs" | "reduced"> & {
+  readonly hosts: readonly (Pick<HostRuns, "hostId" | "runs"> & {
     /**
      * In a scan with digests, four signed 32-bit integers for each block, in order of time: the hour since the Unix epoch in which it
      * starts, the two halves of its digest, and 1 if its samples are omitted or else 0.
@@ -163,17 +134,13 @@ export type PeerReply<Value> = OfEpoch &
     | { readonly status: "unavailable"; readonly reason: string; readonly retryDelayMs: number }
   );
 
-/** The read calls of a broker. A call rejects if no reply arrives. */
+/** The read call of a broker. It rejects if no reply arrives. */
 export interface ReadPeer {
-  read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>>;
-  /** @deprecated Only readers of earlier releases call it. The value is undefined if the call is unsupported or the result too large. */
-  select?(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>>;
   /**
-   * Streams batches of whole hosts, in order of id. A reply that is not `ok` ends the stream. A broker that does not support this
-   * call, or the selector's `withFlags`, sends a single undefined value. The samples of a batch are valid only until the next batch is
-   * requested.
+   * Streams batches of whole hosts, in order of id. A reply that is not `ok` ends the stream. The samples of a batch are valid only until
+   * the next batch is requested.
    */
-  scan?(request: PeerScanRequest): AsyncIterable<PeerReply<PeerRuns | undefined>>;
+  scan(request: PeerScanRequest): AsyncIterable<PeerReply<PeerRuns>>;
 }
 
 /**
@@ -185,16 +152,16 @@ export interface Peer {
   write(request: WriteRequest): Promise<PeerReply<readonly WriteFate[]>>;
   /** Lists partitions in the order of `comparePartitions`. */
   partitions(request: PartitionsRequest): Promise<PeerReply<readonly HeldPartition[]>>;
-  /** Lists the first hours of the range that have such partitions. The value is undefined if the broker does not support this call. */
-  hourChecksums?(request: HourChecksumsRequest): Promise<PeerReply<readonly HourChecksum[] | undefined>>;
+  /** Lists the first hours of the range that have such partitions. The value is undefined if its store keeps no checksums. */
+  hourChecksums(request: HourChecksumsRequest): Promise<PeerReply<readonly HourChecksum[] | undefined>>;
   /** Returns the pieces that the caller lacks. The request lists those that it has. */
   pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>>;
   /** Returns which of the listed pieces are on disk. */
   receipts(request: PartsRequest): Promise<PeerReply<readonly Receipt[]>>;
   /** Stores pieces, and answers when they are on disk. */
   give(request: GiveRequest): Promise<PeerReply<Receipt>>;
-  /** Lists time ranges in which partitions may lack samples. If a broker lacks this call, assume that it may have lost anything. */
-  losses?(request: OfEpoch): Promise<PeerReply<readonly TimeRange[]>>;
+  /** Lists time ranges in which partitions may lack samples. */
+  losses(request: OfEpoch): Promise<PeerReply<readonly TimeRange[]>>;
 }
 
 /** Returns the peer for a member, which may be this broker. */

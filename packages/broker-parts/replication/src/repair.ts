@@ -194,19 +194,10 @@ export class Repair {
 
   /** Lists the members that may lack samples in the scope, each with the reason. */
   async #unreliable(members: readonly string[], { epoch, startMs, endMs }: Scope): Promise<string[]> {
-    const unknown = {
-      status: "unavailable",
-      epoch,
-      reason: "cannot list its losses",
-      retryDelayMs: 0,
-    } as const;
     const reasons = [...((await this.#deps.audit?.lossesIn({ startMs, endMs })) ?? [])];
     for (const id of members) {
       await noteFailure(id, reasons, async () => {
-        const losses = await this.#deps.copier.ask(
-          id,
-          async (peer) => (await peer.losses?.({ epoch })) ?? unknown,
-        );
+        const losses = await this.#deps.copier.ask(id, (peer) => peer.losses({ epoch }));
         if (losses.some((loss) => loss.startMs <= endMs && loss.endMs >= startMs))
           reasons.push(`${id}: has lost samples of the same time`);
       });
@@ -225,10 +216,7 @@ export class Repair {
     const ranges: TimeRange[] = [];
     for (let { startMs } = whole; ; ) {
       const request = { epoch, owner: nodeId, startMs, endMs: whole.endMs };
-      const hours = await copier.ask(
-        source,
-        async (peer) => (await peer.hourChecksums?.(request)) ?? { status: "ok", epoch, value: undefined },
-      );
+      const hours = await copier.ask(source, (peer) => peer.hourChecksums(request));
       if (hours === undefined) return [whole];
       if (hours.length === 0) return ranges;
       const differing = new Map(hours.map(([hourMs, checksum]) => [hourMs, checksum]));

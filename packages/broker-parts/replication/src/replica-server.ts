@@ -7,7 +7,6 @@ import { partitionChecksum } from "./checksum.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
 import type { ForeignPartitions } from "./foreign-partitions.ts";
 import { type HourChecksum, hourChecksums } from "./hour-checksums.ts";
-import { readColumns, selectHosts } from "./legacy/peer-reads.ts";
 import { type LostData, reasonsIn } from "./lost-data.ts";
 import type {
   GiveRequest,
@@ -18,12 +17,9 @@ import type {
   PartitionsRequest,
   PartsRequest,
   Peer,
-  PeerColumns,
-  PeerReadRequest,
   PeerReply,
   PeerRuns,
   PeerScanRequest,
-  PeerSelectRequest,
   PulledPart,
   ReadPeer,
   Receipt,
@@ -137,22 +133,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     );
   }
 
-  async read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>> {
-    return this.answer(request.epoch, async () =>
-      this.#withLosses(await readColumns(this.#store, request), {
-        range: request,
-        hostIds: [request.hostId],
-      }),
-    );
-  }
-
-  async select(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>> {
-    const reply = await this.answer(request.epoch, () => selectHosts(this.#store, request));
-    // Under a newer epoch, copies may have been handed over and removed before they were read.
-    return reply.status === "ok" && reply.epoch !== request.epoch ? this.#wrongEpoch() : reply;
-  }
-
-  async *scan(request: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
+  async *scan(request: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns>> {
     const { epoch, selector } = request;
     const store = this.#store;
     this.#priority.noteRead();
@@ -160,7 +141,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     await this.#nextQueryTurn(selector.signal);
     const refusal = await this.#refusal(epoch, true);
     if (refusal !== undefined) {
-      yield refusal ?? this.#ok(undefined);
+      yield refusal;
       return;
     }
     // The digest of a block needs each series whole.
@@ -254,7 +235,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     return (await this.#refusal(epoch, true)) ?? this.#ok(await value());
   }
 
-  #withLosses<Reply extends Pick<PeerRuns, "missing">>(reply: Reply, extent: LossExtent): Reply {
+  #withLosses(reply: PeerRuns, extent: LossExtent): PeerRuns {
     const reasons = reasonsIn(this.#lostData, extent);
     return reasons.length === 0 ? reply : { ...reply, missing: [...reply.missing, ...reasons] };
   }

@@ -1,7 +1,7 @@
 import { sleep } from "@mon/base";
 import { expect, it } from "vitest";
 import { Topology } from "../src/index.ts";
-import { atMs, Bench, changing, inZones, report, ringsOf, silence } from "./support.ts";
+import { atMs, Bench, changing, firstReply, inZones, report, ringsOf, silence } from "./support.ts";
 
 const rings = ringsOf("abcd", 1, 3);
 const fragment = report("web-1", atMs);
@@ -231,7 +231,7 @@ it("R22: a broker that is behind catches up before it takes a write, and refuses
     status: "unavailable",
     epoch: 2,
   });
-  expect(await bench.settle(server.read({ epoch: 1, hostId: "web-1", startMs: 0, endMs: 1 }))).toMatchObject({
+  expect(await bench.settle(firstReply(server, 1))).toMatchObject({
     status: "wrongEpoch",
     epoch: 2,
     rings: { ring: { epoch: 2 } },

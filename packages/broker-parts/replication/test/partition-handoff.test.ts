@@ -3,7 +3,7 @@ import { blockMs, blockStart } from "@mon/store";
 import { expect, it } from "vitest";
 import { PartitionHandoff, Topology } from "../src/index.ts";
 import { partitionOf, pieceOf } from "./sim/sim-store.ts";
-import { atMs, Bench, changing, report, ringsOf, silence } from "./support.ts";
+import { atMs, Bench, changing, firstReply, report, ringsOf, silence } from "./support.ts";
 
 const hostId = "web-1";
 const rings = ringsOf("abcd");
@@ -97,7 +97,7 @@ it("R25: a broker that was away takes part in copying first, and in writes and r
   expect(await bench.settle(server.write({ epoch: 1, fragments: [fragment] }))).toMatchObject({
     status: "unavailable",
   });
-  expect(await bench.settle(server.read({ epoch: 1, hostId, startMs: 0, endMs: 1 }))).toMatchObject({
+  expect(await bench.settle(firstReply(server, 1))).toMatchObject({
     status: "unavailable",
   });
   const given = await bench.settle(server.give({ epoch: 1, partition, pieces: [pieceOf(fragment)] }));

@@ -11,10 +11,7 @@ async function checksumsMs(count: number, queriesMs: number): Promise<number> {
   server.serve();
   await bench.settle(store.write(Array.from({ length: count }, (_, i) => report(`web-${i}`, atMs))));
   for (let delayMs = 0; delayMs < queriesMs; delayMs += 100)
-    clock.setTimeout(
-      () => void server.read({ epoch: 1, hostId: "web-0", startMs: atMs, endMs: atMs }),
-      delayMs,
-    );
+    clock.setTimeout(() => void server.answer(1, async () => {}), delayMs);
   const startMs = clock.now();
   const request = { epoch: 1, owner: "a", keptFromMs: 0, closedBeforeMs: 2 * atMs, limit: count };
   const endMs = server.partitions(request).then((reply) => {

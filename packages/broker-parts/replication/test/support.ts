@@ -158,7 +158,7 @@ export class Bench {
     const instead = this.instead.get(to) ?? {};
     const names = [
       "write",
-      "read",
+      "scan",
       "partitions",
       "hourChecksums",
       "pull",
@@ -187,9 +187,10 @@ export async function readAll(
 ): Promise<{ values: Record<number, number>; missing: string[] }> {
   const values: Record<number, number> = {};
   const missing: string[] = [];
-  for await (const slice of reader.read({ hostId, startMs, endMs })) {
-    missing.push(...slice.missing);
-    for (const { timestampsMs, values: column } of slice.columns) {
+  const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
+  const selector = { hostIds: [hostId], range: { startMs, endMs } };
+  for await (const { runs } of reader.scan(selector, complain, async () => {})) {
+    for (const { timestampsMs, values: column } of runs) {
       for (const [i, timestampMs] of timestampsMs.entries()) values[timestampMs - startMs] = column[i]!;
     }
   }
@@ -204,4 +205,14 @@ function turn(): Promise<void> {
 /** Never answers. */
 export function silence(): Promise<never> {
   return new Promise(() => {});
+}
+
+/** A scan that never answers. */
+export const silentScan: ReadPeer["scan"] = () => ({ [Symbol.asyncIterator]: () => ({ next: silence }) });
+
+/** Returns the first reply to a scan of all hosts. */
+export async function firstReply(server: ReadPeer, epoch: number): Promise<unknown> {
+  for await (const reply of server.scan({ epoch, selector: { range: { startMs: 0, endMs: 1 } } }))
+    return reply;
+  return undefined;
 }

@@ -3,12 +3,9 @@ import {
   blockMs,
   fragmentFromSamples,
   type HostRuns,
-  type HostSeries,
   MemoryStore,
-  type MetricStore,
   type Reduction,
   samplesIn,
-  selectByHost,
 } from "@mon/store";
 import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../../tools/bench/random.ts";
@@ -25,17 +22,13 @@ import { atMs, Bench, report, ringsOf, silence } from "./support.ts";
 const selector = { range: { startMs: atMs, endMs: atMs + 3 * blockMs } };
 const hostIds = Array.from({ length: 30 }, (_, i) => `web-${10 + i}`);
 
-class SelectingStore extends MemoryStore {
-  readonly select: NonNullable<MetricStore["select"]> = (wanted) => selectByHost(this, wanted);
-}
-
 /** Creates three members. Each report is on two of them, and the third may have a different value. */
 async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 12) {
   const random = createRandom(seed);
   const bench = new Bench("a", rings);
   const { clock, book } = bench.broker("a");
   const members = [..."abc"].map((nodeId) => {
-    const [store, view] = [new SelectingStore(), new RingView(rings)];
+    const [store, view] = [new MemoryStore(), new RingView(rings)];
     const server = new ReplicaServer({ store, book: view, clock });
     server.serve();
     return { nodeId, store, view, server };
@@ -56,29 +49,13 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
   const instead = new Map<string, Partial<ReadPeer>>();
   const peers = (nodeId: string): ReadPeer => {
     const { server } = members.find((member) => member.nodeId === nodeId)!;
-    const own = {
-      read: server.read.bind(server),
-      scan: server.scan.bind(server),
-      ...instead.get(nodeId),
-    };
-    const noted = <Answer>(name: string, answer: Answer): Answer => {
-      calls.push(name);
-      return answer;
-    };
     return {
-      read: (request) => noted("read", own.read(request)),
-      scan: (request) => noted("scan", own.scan(request)),
+      scan(request) {
+        calls.push("scan");
+        return instead.get(nodeId)?.scan?.(request) ?? server.scan(request);
+      },
     };
   };
-  async function* series(): AsyncGenerator<HostSeries> {
-    for (const hostId of hostIds) {
-      const listed = await Promise.all(
-        members.map(({ store }) => collect(store.series({ hostIds: [hostId] }))),
-      );
-      const byName = new Map(listed.flat().flatMap((host) => host.series.map((one) => [one.name, one])));
-      yield { hostId, series: [...byName.values()] };
-    }
-  }
   const gather = async (hosts: AsyncIterable<HostRuns>): Promise<HostRuns[]> => {
     const all: HostRuns[] = [];
     for await (const { release: _, ...host } of hosts)
@@ -90,10 +67,6 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
     calls,
     instead,
     book,
-    select(): Promise<HostRuns[]> {
-      const reader = new UnionReader({ book, peers, clock });
-      return bench.settle(gather(reader.select(series(), selector, async () => {})), 600_000);
-    },
     async scan(
       options: UnionReaderOptions = {},
       reduction?: Reduction,
@@ -103,63 +76,22 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
       const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
       const hosts = new UnionReader({ book, peers, clock }, options).scan(
         { range, reduction },
-        { series },
         complain,
         async () => {},
       );
       return { hosts: await bench.settle(gather(hosts), 600_000), missing };
     },
-    byHost(): Promise<HostRuns[]> {
-      const reader = new UnionReader({ book, peers, clock });
-      return bench.settle(
-        gather(selectByHost({ series, read: (one) => reader.read(one) }, selector)),
-        600_000,
-      );
+    /** Reads a single store that has the reports of all members. */
+    async byHost(): Promise<HostRuns[]> {
+      const all = new MemoryStore();
+      await all.open();
+      for (const { store } of members)
+        for (const partition of await collect(store.partitions()))
+          await all.write(await collect(store.exportPartition(partition)));
+      return await gather(all.select(selector));
     },
   };
 }
-
-it("R23: a selection of listed hosts is what reads of each give", async () => {
-  const seed = Number(process.env.SEED ?? 1);
-  const { select, byHost } = await cluster(seed);
-  const selected = await select();
-  expect(selected, `SEED=${seed}`).toEqual(await byHost());
-  expect(selected.map(({ runs }) => runs[0]!.values.length)).toEqual(hostIds.map(() => 12));
-});
-
-it("R23: one absent member does no harm to a selection; two are named (P5)", async () => {
-  const { select, byHost, calls, instead } = await cluster();
-  instead.set("b", { read: silence });
-  const whole = await select();
-  expect(whole.flatMap(({ missing }) => missing)).toEqual([]);
-  // Only the first eight hosts, which are read at once, wait for the silent member.
-  expect(calls).toHaveLength(2 * hostIds.length + 8);
-  expect(whole).toEqual(await byHost());
-  const lost = { status: "ok", epoch: 1 } as const;
-  instead.set("c", {
-    read: async () => ({ ...lost, value: { columns: [], conflicts: 0, missing: ["table 7 is torn"] } }),
-  });
-  const partial = await select();
-  expect(partial[0]!.missing).toEqual(["b: no reply within 5000 ms", "c: table 7 is torn"]);
-  expect(partial).toEqual(await byHost());
-});
-
-it("R22: a member refuses a selection under an epoch that it left before it, or while it read", async () => {
-  for (const isWhileRead of [false, true]) {
-    const { store, view, server } = (await cluster()).members[0]!;
-    const follow = (): void => void view.follow(ringsOf("abc", 2, 3));
-    const read = store.read.bind(store);
-    if (isWhileRead) {
-      store.read = (request) => {
-        follow();
-        return read(request);
-      };
-    } else follow();
-    const { signal } = new AbortController();
-    const reply = await server.select({ epoch: 1, hostIds, ...selector.range, matchers: [], signal });
-    expect(reply).toMatchObject({ status: "wrongEpoch", epoch: 2 });
-  }
-});
 
 /** Gives the hosts of a member in batches of one, and then goes on as `rest` says. */
 function slowScan(server: ReplicaServer, hosts: number, rest: ReadPeer["scan"] & {}): Partial<ReadPeer> {
@@ -175,7 +107,7 @@ function slowScan(server: ReplicaServer, hosts: number, rest: ReadPeer["scan"] &
   };
 }
 
-it("R23: a scan asks each member once, and gives what reads of each host give", async () => {
+it("R23: a scan asks each member once, and gives what one store with all reports gives", async () => {
   const seed = Number(process.env.SEED ?? 1);
   const { scan, byHost, calls } = await cluster(seed);
   const scanned = await scan();
@@ -199,18 +131,6 @@ it("R23: a member that falls silent during a scan does no harm; with a loss at a
     },
   });
   expect((await scan()).missing).toEqual(["b: no reply within 5000 ms", "c: table 7 is torn"]);
-});
-
-it("R23: hosts are listed and read one by one while a member cannot be scanned", async () => {
-  const { scan, calls, instead } = await cluster();
-  const expected = await scan();
-  instead.set("b", {
-    async *scan() {
-      yield { status: "ok", epoch: 1, value: undefined };
-    },
-  });
-  expect(await scan()).toEqual(expected);
-  expect(calls).toContain("read");
 });
 
 it("R22: a scan continues under an epoch that members learn meanwhile, and gives each host once", async () => {

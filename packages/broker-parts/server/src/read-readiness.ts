@@ -51,8 +51,12 @@ export class ReadReadiness {
   async #read(): Promise<undefined> {
     const { source, hostId, now } = this.#deps;
     const atMs = Math.floor(now());
-    const request = { hostId, startMs: atMs, endMs: atMs, signal: AbortSignal.timeout(readMsMax) };
-    for await (const _ of source.view().read(request)) break;
+    const selector = {
+      hostIds: [hostId],
+      range: { startMs: atMs, endMs: atMs },
+      signal: AbortSignal.timeout(readMsMax),
+    };
+    for await (const _ of source.view().select(selector)) break;
     return undefined;
   }
 }

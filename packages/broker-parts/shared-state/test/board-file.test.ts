@@ -1,23 +1,10 @@
-import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { boardsPart, LocalPart } from "../src/internal.ts";
 
 const create = { atMs: 1, change: { type: "create", content: { name: "Shop", charts: [] } } } as const;
-
-it("does not overwrite an unreadable file, and works again once it is removed", async () => {
-  await using temp = await TempDirectory.create();
-  const path = join(temp.path, "boards.json");
-  await writeFile(path, '{"version":1,');
-  const file = new LocalPart(boardsPart, path);
-  await expect(file.propose(create)).rejects.toThrow(`could not read ${path}: the boards are not valid JSON`);
-  expect(await readFile(path, "utf8")).toBe('{"version":1,');
-
-  await rm(path);
-  await file.propose(create);
-  expect(new LocalPart(boardsPart, path).state.boards).toMatchObject([{ name: "Shop" }]);
-});
 
 it("does not apply a change that it could not write", async () => {
   await using temp = await TempDirectory.create();

@@ -36,7 +36,7 @@ export class HostPacker {
   #bytes = 0;
   readonly #withFlags: boolean;
 
-  /** @param withFlags - whether the receiver has asked for flags; earlier releases cannot decode them */
+  /** @param withFlags - whether the receiver has asked for flags */
   constructor(withFlags = false) {
     this.#withFlags = withFlags;
   }

@@ -40,7 +40,6 @@ import {
   pieceMessage,
   pieceOf,
   replyOf,
-  seriesOf,
 } from "./replica-messages.ts";
 
 /** How long a call may take, in milliseconds, also when its caller would wait longer. */
@@ -48,7 +47,7 @@ const timeoutMs = 10_000;
 /** The longer timeout for listing series or their last values, because the list may be large. */
 const listTimeoutMs = 60_000;
 
-/** The gRPC client for writing and copying to another broker, and for its catalogue. Queries read samples through a `ReadStream`. */
+/** The gRPC client for writing and copying to another broker, and for its catalogue. Queries read samples with `scanOf`. */
 export class RemotePeer implements Peer, CataloguePeer {
   readonly #client: Client<typeof ReplicaService>;
   readonly #flushes: PeerConnection["flushes"];
@@ -168,7 +167,6 @@ export class RemotePeer implements Peer, CataloguePeer {
           next.done !== true;
           next = await messages.next()
         ) {
-          for (const { hostId, series } of next.value.hosts) yield { hostId, series: series.map(seriesOf) };
           if (next.value.packed !== undefined) unpackHosts(next.value.packed, unpacked);
           // The last host may continue in the next message.
           for (const host of unpacked.splice(0, unpacked.length - 1)) yield hostSeriesOf(host);

@@ -4,7 +4,6 @@ import type {
   CopyProgressSchema,
   ReplicaColumn,
   ReplicaHostLatestSchema,
-  ReplicaHostSeriesSchema,
   ReplicaPartition,
   ReplicaPartitionSchema,
   ReplicaPiece,
@@ -13,7 +12,7 @@ import type {
   ReplicaStatusSchema,
 } from "@mon/proto";
 import type { ContentId, HandOverProgress, HeldPartition, PeerReply, Rings } from "@mon/replication";
-import type { HostLatest, HostSeries, Label, LatestSample, Partition, Series } from "@mon/store";
+import type { HostLatest, Label, LatestSample, Partition, Series } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 
 /** Converts the status of a reply to its wire form. */
@@ -138,14 +137,6 @@ export function copyProgressMessage(
     bytes: BigInt(bytes),
     ...(leftMs !== undefined && { leftMs: BigInt(Math.ceil(leftMs)) }),
   };
-}
-
-/** The series of a host, for the wire. */
-export function hostSeriesMessage({
-  hostId,
-  series,
-}: HostSeries): MessageInitShape<typeof ReplicaHostSeriesSchema> {
-  return { hostId, series: series.map(seriesMessage) };
 }
 
 /** Converts a series from its wire form. */

@@ -15,17 +15,16 @@ import { matchersOf } from "@mon/rpc";
 import type { CompleteStore, Fragment } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import type { DictionaryStore } from "@mon/store/internal";
-import { answerRead } from "../legacy/read-replicas.ts";
 import { conflictCheckOf, fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
 import { ReceivedSlots } from "../peers/received-slots.ts";
 import { callerIdOf, createWatchService, type WatchedDeps } from "../watches/peer-watch.ts";
 import { changesSince } from "./change-mirror.ts";
+import { answerHostRead } from "./host-reads.ts";
 import { HostPacker } from "./packed-hosts.ts";
 import {
   decodeIds,
   encodeIds,
   hostLatestMessage,
-  hostSeriesMessage,
   partitionMessage,
   partitionOf,
   pieceMessage,
@@ -48,8 +47,6 @@ export interface ReplicaServiceDeps extends WatchedDeps {
 
 /** Maximum bytes of pieces in one response, whatever the request asks for. */
 const answerBytesMax = 4_194_304;
-/** The approximate number of series in one message. */
-const messageSeries = 1_000;
 
 /** `mon.v1.ReplicaService`. */
 export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<typeof ReplicaService> {
@@ -57,7 +54,7 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
   return {
     async *readReplicas(requests, context) {
       for await (const request of requests)
-        yield* answerRead(server, request, epochOf(request.caller, gate, context), context.signal);
+        yield* answerHostRead(server, request, epochOf(request.caller, gate, context), context.signal);
     },
 
     scanReplicas(message, context) {
@@ -133,8 +130,7 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
     },
 
     async *listSeries(request, context) {
-      const { caller, hosts, matchers, startMs, endMs, acceptsPacked, acceptsTargets, acceptsValuesOf } =
-        request;
+      const { caller, hosts, matchers, startMs, endMs, acceptsTargets, acceptsValuesOf } = request;
       const epoch = epochOf(caller, gate, context);
       const reply = await catalogue.series({
         epoch,
@@ -150,24 +146,10 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       });
       yield { status: statusMessage(reply) };
       if (reply.status !== "ok") return;
-      if (acceptsPacked) {
-        const packer = new HostPacker();
-        for await (const { hostId, series } of reply.value)
-          for (const packed of packer.addSeries(hostId, series)) yield { packed };
-        yield { packed: packer.take() };
-        return;
-      }
-      let batch: ReturnType<typeof hostSeriesMessage>[] = [];
-      let series = 0;
-      for await (const host of reply.value) {
-        batch.push(hostSeriesMessage(host));
-        series += host.series.length;
-        if (series < messageSeries) continue;
-        yield { hosts: batch };
-        batch = [];
-        series = 0;
-      }
-      yield { hosts: batch };
+      const packer = new HostPacker();
+      for await (const { hostId, series } of reply.value)
+        for (const packed of packer.addSeries(hostId, series)) yield { packed };
+      yield { packed: packer.take() };
     },
 
     async getLatest({ caller, hosts, matchers, sinceMs }, context) {

@@ -13,6 +13,7 @@ import {
   epochOf,
   type LostData,
   type MarkedStore,
+  type ReadPeer,
   ReplicaServer,
   type ReplicaStore,
   ReplicationError,
@@ -52,10 +53,10 @@ import { WatchUnion } from "../watches/watch-union.ts";
 import { type ChangeMark, ChangeMirror, type Changes, changesSince, logIdOf } from "./change-mirror.ts";
 import { ClusterRings, type RingSource } from "./cluster-rings.ts";
 import { CopyUpkeep } from "./copy-upkeep.ts";
-import { QueryReads } from "./query-reads.ts";
 import { RemotePeer } from "./remote-peer.ts";
 import { copyProgressMessage } from "./replica-messages.ts";
 import { type CopyReceiver, createReplicaService } from "./replica-service.ts";
+import { scanOf } from "./scans.ts";
 import { shareView } from "./share-view.ts";
 import type { OwnStoreSize } from "./store-sizes.ts";
 import { surveyOf } from "./surveys.ts";
@@ -336,7 +337,9 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   view(): QueryView {
     const { cluster, knownNow } = this.#deps;
     const { view } = this.#rings;
-    const reads = new QueryReads(cluster.nodeId, (id) => this.#readPeer(id).client(ReplicaService));
+    const remote = (id: string): ReadPeer => ({
+      scan: (request) => scanOf(this.#readPeer(id).client(ReplicaService), cluster.nodeId, request),
+    });
     return new UnionView({
       reader: new UnionReader(
         {
@@ -344,7 +347,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           clock: steadyClock,
           lostData: this.#lostData,
           timedOut: this.#timedOut,
-          peers: (id) => (id === cluster.nodeId ? this.#server : reads.of(id)),
+          peers: (id) => (id === cluster.nodeId ? this.#server : remote(id)),
         },
         {
           keptFromMs: this.#keptFromMs,
@@ -361,7 +364,6 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         this.#changes.refresh({ epoch: view.epoch, ...view.topology.allHolders() }, (id, mark) =>
           this.#changesOf(id, mark, signal),
         ),
-      readAll: () => reads.end(),
       deleted: () => this.#awaitDelete(),
       doubt: () => {
         if (view.epoch === 0) throw new StoreError("STORE_UNAVAILABLE", this.problem ?? "no ring is known");

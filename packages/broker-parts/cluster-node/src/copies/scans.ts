@@ -1,6 +1,6 @@
 /** The client and server sides of `ScanReplicas`. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type Client, Code, ConnectError } from "@connectrpc/connect";
+import type { Client } from "@connectrpc/connect";
 import { nextQueryTurn } from "@mon/base/internal";
 import type {
   ReplicaBatchDigests,
@@ -17,7 +17,7 @@ import { Slabs } from "@mon/store/driver";
 import { HostPacker, type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import { replyOf, statusMessage } from "./replica-messages.ts";
 
-type Batch = PeerReply<PeerRuns | undefined>;
+type Batch = PeerReply<PeerRuns>;
 type SentTarget = [hostId: string, instance: string | null];
 
 /** More targets are not sent, because they have to fit into one message. The reader then lists the series instead. */
@@ -65,26 +65,19 @@ export async function* scanOf(
   };
   const slabs = new Slabs();
   let hosts: PackedHost[] = [];
-  try {
-    for await (const response of client.scanReplicas(request, { ...(signal && { signal }) })) {
-      const { packed, status, missing, digests, targets, largeHost } = response;
-      if (withFlags && packed !== undefined && !response.hasFlags)
-        throw new ConnectError("the broker sends no flags", Code.Unimplemented);
-      await nextQueryTurn(signal);
-      if (packed !== undefined) unpackHosts(packed, hosts, slabs.allocate);
-      if (status === undefined) continue;
-      yield replyOf(status, () => ({
-        hosts: digests === undefined ? hosts : withDigests(hosts, digests),
-        targets: parseTargets(targets),
-        largeHost,
-        missing,
-      }));
-      hosts = [];
-      slabs.reuse();
-    }
-  } catch (error) {
-    if (!(error instanceof ConnectError && error.code === Code.Unimplemented)) throw error;
-    yield { status: "ok", epoch, value: undefined };
+  for await (const response of client.scanReplicas(request, { ...(signal && { signal }) })) {
+    const { packed, status, missing, digests, targets, largeHost } = response;
+    await nextQueryTurn(signal);
+    if (packed !== undefined) unpackHosts(packed, hosts, slabs.allocate);
+    if (status === undefined) continue;
+    yield replyOf(status, () => ({
+      hosts: digests === undefined ? hosts : withDigests(hosts, digests),
+      targets: parseTargets(targets),
+      largeHost,
+      missing,
+    }));
+    hosts = [];
+    slabs.reuse();
   }
 }
 
@@ -131,7 +124,6 @@ export async function* scanMessages(
       yield { status };
       return;
     }
-    if (batch.value === undefined) throw new ConnectError("this store cannot be scanned", Code.Unimplemented);
     const { hosts, largeHost, missing } = batch.value;
     for (const { hostId, runs } of hosts) {
       for (const packed of packer.addRuns(hostId, runs)) {
@@ -165,7 +157,7 @@ function reductionMessage({
 }
 
 /** The reduction of a request; undefined when it has none that this broker knows. */
-export function reductionOf(message: ReplicaReduction | undefined): Reduction | undefined {
+function reductionOf(message: ReplicaReduction | undefined): Reduction | undefined {
   const keep = reductionKinds.find((kind) => kind === message?.keep);
   if (message === undefined || keep === undefined) return undefined;
   const { isLastOnly, endMs, stepMs, rangeMs } = message;

@@ -25,20 +25,16 @@ export async function surveyOf(
     boundsMs: [...boundsMs],
   };
   let reply: PeerReply<Survey | undefined> = { status: "ok", epoch, value: undefined };
-  try {
-    for await (const { status, storeMark, hosts, checksums } of client.surveyReplicas(request, { signal })) {
-      reply = replyOf(status, () =>
-        storeMark === ""
-          ? undefined
-          : {
-              storeMark,
-              hosts: JSON.parse(hosts),
-              checksums: new BigUint64Array(new Uint8Array(checksums).buffer),
-            },
-      );
-    }
-  } catch (error) {
-    if (!(error instanceof ConnectError && error.code === Code.Unimplemented)) throw error;
+  for await (const { status, storeMark, hosts, checksums } of client.surveyReplicas(request, { signal })) {
+    reply = replyOf(status, () =>
+      storeMark === ""
+        ? undefined
+        : {
+            storeMark,
+            hosts: JSON.parse(hosts),
+            checksums: new BigUint64Array(new Uint8Array(checksums).buffer),
+          },
+    );
   }
   return reply;
 }

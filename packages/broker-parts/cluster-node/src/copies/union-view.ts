@@ -4,16 +4,13 @@ import type { UnionCatalogue, UnionReader } from "@mon/replication";
 import type { CopyShares } from "@mon/replication/internal";
 import type {
   ChangeLog,
-  ColumnSlice,
   CompiledMatchers,
   HostEntry,
   HostLatest,
   HostRuns,
   HostSeries,
   HostsRequest,
-  Matcher,
   MetricEntry,
-  ReadRequest,
   SampleSelector,
   SeriesSelector,
   SeriesTarget,
@@ -27,8 +24,6 @@ export interface UnionViewDeps {
   readonly shares: Pick<CopyShares, "plan">;
   /** The changes of all members' stores; undefined when one does not answer. */
   readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
-  /** Called when the query has finished reading the series that it listed. */
-  readonly readAll: () => void;
   /** Waits a limited time for a delete that this broker is applying. The other members apply it at the same time. */
   readonly deleted: () => Promise<void>;
   /** Returns why results may be incomplete even if all members respond, or undefined. @throws {StoreError} if no query can be answered */
@@ -39,8 +34,6 @@ export interface UnionViewDeps {
 export class UnionView extends BaseView implements QueryView {
   readonly missing: Set<string> = new Set<string>();
   readonly #deps: UnionViewDeps;
-  /** The matchers of the query, which are sent to the members with each read. */
-  #matchers: readonly Matcher[] | undefined;
 
   constructor(deps: UnionViewDeps) {
     super();
@@ -62,12 +55,7 @@ export class UnionView extends BaseView implements QueryView {
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
     await this.#begin();
-    this.#matchers = selector.matchers;
-    try {
-      yield* this.#deps.catalogue.series(selector, this.#complain);
-    } finally {
-      this.#deps.readAll();
-    }
+    yield* this.#deps.catalogue.series(selector, this.#complain);
   }
 
   override async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
@@ -80,21 +68,10 @@ export class UnionView extends BaseView implements QueryView {
     return this.#deps.catalogue.labelValues(label, selector, this.#complain);
   }
 
-  async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    await this.#begin();
-    const matchers = this.#matchers === undefined ? {} : { matchers: this.#matchers };
-    yield* this.#deps.reader.read({ ...request, ...matchers });
-  }
-
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
-    const { catalogue, reader, readAll } = this.#deps;
     await this.#begin();
-    try {
-      yield* reader.scan(selector, catalogue, this.#complain, () => nextQueryTurn(selector.signal));
-      this.#noteDoubt();
-    } finally {
-      readAll();
-    }
+    yield* this.#deps.reader.scan(selector, this.#complain, () => nextQueryTurn(selector.signal));
+    this.#noteDoubt();
   }
 
   async latest(

@@ -120,7 +120,6 @@ class SampledView extends BaseView implements QueryView {
     return this.#view.missing;
   }
 
-  readonly read: QueryView["read"] = (request) => this.#view.read(request);
   readonly latest: QueryView["latest"] = (...request) => this.#view.latest(...request);
   readonly metrics: QueryView["metrics"] = (selector) => this.#view.metrics(selector);
   readonly hosts: QueryView["hosts"] = (request) => this.#view.hosts(request);

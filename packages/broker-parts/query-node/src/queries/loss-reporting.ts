@@ -33,10 +33,6 @@ function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "rea
     noteLosses: (range) => void noted({ range }),
     series: (selector) => view.series(noted(selector)),
     metrics: (selector) => view.metrics(noted(selector)),
-    read(request) {
-      noted({ range: request, hostIds: [request.hostId] });
-      return view.read(request);
-    },
     latest: view.latest.bind(view),
     hosts: view.hosts.bind(view),
     hostsPage: view.hostsPage.bind(view),

@@ -62,10 +62,6 @@ export class ScanRound implements Disposable {
     return this.#members.some(({ needsBatch }) => needsBatch);
   }
 
-  get isUnsupported(): boolean {
-    return this.#members.some(({ isUnsupported }) => isUnsupported);
-  }
-
   /** Waits for the next batch of each member whose last one is used up. */
   async fill(): Promise<void> {
     const filling = this.#members.map((member) =>
@@ -124,13 +120,11 @@ class MemberScan {
   readonly missing: Set<string> = new Set();
   /** Whether the member's stream has ended normally. */
   isFinished = false;
-  /** Whether the member does not support scans. */
-  isUnsupported = false;
   /** The targets that the first batch has listed. A member that has sent no batch contributes none. */
   targets: PeerRuns["targets"] = [];
   readonly #deps: UnionReaderDeps;
   readonly #timeoutMs: number;
-  readonly #batches: AsyncGenerator<PeerRuns | undefined, void>;
+  readonly #batches: AsyncGenerator<PeerRuns, void>;
   #isOpen = true;
   #isFirst = true;
   #hosts: readonly MemberHost[] = [];
@@ -160,11 +154,10 @@ class MemberScan {
     if (!this.needsBatch) return;
     this.#isOpen = false;
     const { clock, timedOut } = this.#deps;
-    const next = (): Promise<IteratorResult<PeerRuns | undefined, void>> => this.#batches.next();
+    const next = (): Promise<IteratorResult<PeerRuns, void>> => this.#batches.next();
     const { done, value } = await callWithin(clock, this.#timeoutMs, next, () => timedOut?.(this.nodeId));
     this.isFinished = done === true;
-    this.isUnsupported = done !== true && value === undefined;
-    if (done === true || value === undefined) return;
+    if (done === true) return;
     this.#isOpen = true;
     if (this.#isFirst) this.targets = value.targets;
     this.#isFirst = false;
@@ -178,10 +171,8 @@ class MemberScan {
     this.#batches.return().catch(() => {});
   }
 
-  async *#read(request: PeerScanRequest): AsyncGenerator<PeerRuns | undefined, void> {
+  async *#read(request: PeerScanRequest): AsyncGenerator<PeerRuns, void> {
     const { peers, book } = this.#deps;
-    const replies = peers(this.nodeId).scan?.(request);
-    if (replies === undefined) yield undefined;
-    else for await (const reply of replies) yield valueIn(reply, book);
+    for await (const reply of peers(this.nodeId).scan(request)) yield valueIn(reply, book);
   }
 }

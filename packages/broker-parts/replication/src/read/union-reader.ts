@@ -1,14 +1,5 @@
-import {
-  blockMs,
-  type ColumnSlice,
-  type HostRuns,
-  type HostSeries,
-  type ReadRequest,
-  type SampleSelector,
-  selectByHost,
-} from "@mon/store";
+import { blockMs, type HostRuns, type SampleSelector } from "@mon/store";
 import { isInSubset } from "@mon/store/driver";
-import { HostReader, type HostReaderOptions, type UnionReadRequest } from "../legacy/host-reader.ts";
 import { firstMismatch } from "./block-digests.ts";
 import { CopyJoiner } from "./copy-joiner.ts";
 import { type RoundOptions, ScanRound } from "./scan-round.ts";
@@ -18,10 +9,6 @@ import type { UnionReaderDeps } from "./union-reader-deps.ts";
 export interface UnionReaderOptions {
   /** How long to wait for a member, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number;
-  /** How many slices {@link UnionReader.read} requests ahead of the consumer. Default 2. Memory use grows with it. */
-  readonly stretchesAhead?: number;
-  /** The target number of samples in one such slice, which sets how many buckets are requested at once. Default 131,072. */
-  readonly stretchSamples?: number;
   /**
    * The samples that a member sends of one host, above which a scan with `splitsHosts` reads the host in shards. Default 2,097,152,
    * which is up to 32 MiB.
@@ -55,7 +42,6 @@ const mismatchesMax = 2;
 
 /** What all rounds of one scan share. */
 interface ScanContext {
-  readonly catalogue: { series(selector: SampleSelector, complain: Complain): AsyncIterable<HostSeries> };
   readonly complain: Complain;
   readonly breathe: () => Promise<void>;
   /** The members that have failed, with the reason. They are not waited for again. */
@@ -69,7 +55,7 @@ interface ScanContext {
  */
 export class UnionReader {
   readonly #deps: UnionReaderDeps;
-  readonly #options: HostReaderOptions;
+  readonly #options: Required<Pick<UnionReaderOptions, "timeoutMs" | "roundsMax" | "keptFromMs">>;
   readonly #hostSamplesMax: number;
   readonly #equalCopies: UnionReaderOptions["equalCopies"];
 
@@ -77,8 +63,6 @@ export class UnionReader {
     this.#deps = deps;
     this.#options = {
       timeoutMs: options.timeoutMs ?? 5_000,
-      stretchesAhead: options.stretchesAhead ?? 2,
-      stretchSamples: options.stretchSamples ?? 131_072,
       roundsMax: options.roundsMax ?? 3,
       keptFromMs: options.keptFromMs ?? (() => Number.NEGATIVE_INFINITY),
     };
@@ -87,16 +71,13 @@ export class UnionReader {
   }
 
   /**
-   * Implements `Querier.select` for a cluster, with one streaming call to each member. If a member runs a release that cannot serve
-   * the call, the series are listed and each host is read on its own.
+   * Implements `Querier.select` for a cluster, with one streaming call to each member.
    *
-   * @param catalogue - lists the series of all members
    * @param complain - called as soon as too many members have not answered or have lost something
    * @param breathe - yields to the event loop
    */
   async *scan(
     selector: SampleSelector,
-    catalogue: ScanContext["catalogue"],
     complain: Complain,
     breathe: () => Promise<void>,
   ): AsyncGenerator<HostRuns> {
@@ -111,26 +92,8 @@ export class UnionReader {
     };
     yield* this.#merge(
       { ...selector, range: { startMs, endMs } },
-      { catalogue, complain: complainOnce, breathe, failures: new Map() },
+      { complain: complainOnce, breathe, failures: new Map() },
     );
-  }
-
-  /** Implements `HostReader.read` for a cluster. Slices that are empty and complete are skipped. */
-  read(request: UnionReadRequest): AsyncIterable<ColumnSlice> {
-    return new HostReader(this.#deps, this.#options).read(request);
-  }
-
-  /**
-   * Reads the listed series of each host.
-   *
-   * @deprecated Use {@link scan}, which needs one call to each member for all hosts.
-   */
-  select(
-    hosts: AsyncIterable<HostSeries>,
-    selector: SampleSelector,
-    breathe: () => Promise<void>,
-  ): AsyncIterable<HostRuns> {
-    return this.#selectByHost(hosts, selector, breathe);
   }
 
   /**
@@ -139,7 +102,7 @@ export class UnionReader {
    * the next owner replaces a member that has failed. If none has, all members send their samples from that block on, unreduced.
    */
   async *#merge(selector: SampleSelector, context: ScanContext): AsyncGenerator<HostRuns> {
-    const { catalogue, complain, failures } = context;
+    const { complain, failures } = context;
     const joiner = new CopyJoiner(context.breathe);
     let options = this.#firstRound(selector);
     let roundsLeft = this.#options.roundsMax;
@@ -150,11 +113,6 @@ export class UnionReader {
       for (;;) {
         while (round.needsBatch) await round.fill();
         selector.signal?.throwIfAborted();
-        if (round.isUnsupported) {
-          round[Symbol.dispose]();
-          const hosts = hostsAfter(lastHostId, catalogue.series(selector, complain));
-          return yield* this.#selectByHost(hosts, selector, context.breathe);
-        }
         if (this.#deps.book.epoch > round.epoch && roundsLeft > 1) {
           roundsLeft--;
           failures.clear();
@@ -210,7 +168,7 @@ export class UnionReader {
     for (let index = 0; index < count; index++) {
       const subset = { ...selector.subset, shard: { index, count } };
       for await (const result of this.#merge({ ...selector, subset }, own)) {
-        // A member may ignore the subset.
+        // A member's store may ignore the subset.
         const runs = result.runs.filter(({ series }) => isInSubset(subset, result.hostId, series));
         yield { ...result, runs, targets: undefined };
       }
@@ -238,23 +196,4 @@ export class UnionReader {
       },
     };
   }
-
-  #selectByHost(
-    hosts: AsyncIterable<HostSeries>,
-    selector: SampleSelector,
-    breathe: () => Promise<void>,
-  ): AsyncGenerator<HostRuns> {
-    const reader = new HostReader(this.#deps, this.#options, new Map());
-    async function* read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-      for await (const slice of reader.read({ ...request, matchers: selector.matchers ?? [] })) {
-        await breathe();
-        yield slice;
-      }
-    }
-    return selectByHost({ series: () => hosts, read }, selector);
-  }
-}
-
-async function* hostsAfter(hostId: string, hosts: AsyncIterable<HostSeries>): AsyncGenerator<HostSeries> {
-  for await (const host of hosts) if (host.hostId > hostId) yield host;
 }

@@ -22,7 +22,7 @@ export interface Survey {
 }
 
 export interface SurveyPeer {
-  /** The value is undefined if the member cannot take part in a divided query, for example because it runs an earlier release. */
+  /** The value is undefined if the member cannot take part in a divided query, for example because its survey is too large. */
   survey(request: SurveyRequest): Promise<PeerReply<Survey | undefined>>;
 }
 

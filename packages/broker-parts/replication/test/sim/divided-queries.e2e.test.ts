@@ -7,7 +7,7 @@ import { type SimulationOptions, simulate } from "./simulation.ts";
 
 const firstSeed = Number(process.env.SEED ?? 1);
 const seeds = Array.from({ length: seededCount(2, 4) }, (_, i) => firstSeed + i);
-const divided = { divides: true, scans: true, shardByHost: true };
+const divided = { divides: true, shardByHost: true };
 
 // The faults of one seed may prevent nearly all divisions, so only the average shows that the runs test them.
 const totals = { runs: 0, dividedQueries: 0 };

@@ -72,7 +72,6 @@ export class PairRun {
       replicationFactor: copies,
       doubt: 0,
       graceMs: 600,
-      scans: seed % 4 !== 0,
       hasFaultyStores: true,
       mayLoseData: destroyed >= Math.min(copies, 2),
     });

@@ -100,7 +100,7 @@ export class FaultyStore extends SimStore {
   }
 
   async *exportPartition(partition: Partition): AsyncGenerator<Fragment> {
-    yield* this.fragmentsIn(partition);
+    yield* [...this.fragmentsIn(partition)].sort((a, b) => a.timestampMs - b.timestampMs);
     this.#assertReadable(partition);
   }
 

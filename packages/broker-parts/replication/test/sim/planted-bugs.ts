@@ -49,7 +49,6 @@ export const lateZoneQuorum: Partial<SimulationOptions> & { readonly script: rea
   replicationFactor: 3,
   doubt: 0,
   doesRepair: false,
-  scans: true,
   faultsMs: 7_000,
   script: [
     { atMs: 3_000, run: (simulation) => simulation.isolate("x", 2_000) },

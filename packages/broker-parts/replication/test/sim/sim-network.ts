@@ -20,17 +20,7 @@ export interface NetworkWeather {
   readonly delayMsMax: number;
 }
 
-const calls = [
-  "write",
-  "read",
-  "scan",
-  "partitions",
-  "hourChecksums",
-  "pull",
-  "receipts",
-  "give",
-  "losses",
-] as const;
+const calls = ["write", "scan", "partitions", "hourChecksums", "pull", "receipts", "give", "losses"] as const;
 type CallName = (typeof calls)[number] | "exchangeLosses" | "work";
 
 /** Carries calls between processes, late, out of order, or not at all. */
@@ -110,7 +100,7 @@ export class SimNetwork {
     if (name === "work") return (request as (callee: Callee) => unknown)(callee);
     if (name === "exchangeLosses") return callee.losses!.receive(String(request));
     // The request is what the caller of this name gave.
-    if (name === "scan") return collect(callee.server.scan!(request as never));
+    if (name === "scan") return collect(callee.server.scan(request as never));
     return callee.server[name]!(this.bend(name, to, request) as never);
   }
 

@@ -35,7 +35,6 @@ interface SimQueriesDeps extends Omit<CopySharesDeps, "keptFromMs" | "nextQueryT
 }
 
 const breathe = async (): Promise<void> => {};
-const noCatalogue = { series: () => assert.fail("all members can scan") };
 
 /** A broker's side of divided queries, with the real plan and the real engine. */
 export class SimQueries {
@@ -74,7 +73,7 @@ export class SimQueries {
     const missing: string[] = [];
     const own = (selector: SampleSelector) => store.select(selector);
     const union = (selector: SampleSelector) =>
-      reader.scan(selector, noCatalogue, (reasons) => missing.push(...reasons), breathe);
+      reader.scan(selector, (reasons) => missing.push(...reasons), breathe);
     const selector = { hostIds, range };
     const hosts = await collect(
       copy!.differing ? selectCompleted({ own, union }, copy!.differing, selector, breathe) : own(selector),

@@ -1,4 +1,3 @@
-import assert from "node:assert";
 import { announcedVersion, type ClusterCommand, type ClusterState } from "@mon/cluster";
 import { oldestCommandVersion } from "@mon/cluster/internal";
 import { queryInstant } from "@mon/promql";
@@ -35,8 +34,6 @@ export interface SimulationOptions {
   readonly upgradeAtMs?: number;
   /** Whether deletes are among the faults that the seed draws. Default false. */
   readonly drawsDeletes?: boolean;
-  /** Whether brokers read with scans, as they do once all are upgraded. By default they read host by host. */
-  readonly scans?: boolean;
   /** Whether the cluster is formed with a ring that keeps hosts with their owners. Default false. */
   readonly shardByHost?: boolean;
   /** The zone of each broker, one letter for each: "xxy" puts a and b in zone x. The seed then also draws failures of zones. */
@@ -105,7 +102,6 @@ export class Simulation implements SimWorld {
   readonly #runs = new Map<string, number>();
   readonly #faultsMs: number;
   readonly #script: readonly ScriptedEvent[] | undefined;
-  readonly #scans: boolean;
   readonly #drawsDeletes: boolean;
   readonly #members: number;
   readonly #copies: number;
@@ -132,7 +128,6 @@ export class Simulation implements SimWorld {
     this.#faultsMs = options.faultsMs ?? 15_000;
     this.#script = options.script;
     this.#drawsDeletes = options.drawsDeletes ?? false;
-    this.#scans = options.scans ?? false;
     this.#doubt = options.doubt ?? 0.05;
     this.#upgradeAtMs = options.upgradeAtMs ?? 0;
     this.#members = options.members ?? 3;
@@ -456,18 +451,10 @@ export class Simulation implements SimWorld {
     const missing: string[] = [];
     const endMs = blockStart(hostId, epochMs) - 1;
     const range = { startMs: endMs + 1 - hours * blockMs, endMs };
-    const noCatalogue = { series: () => assert.fail("all members can scan") };
-    const results = this.#scans
-      ? broker.reader.scan(
-          { hostIds: [hostId], range },
-          noCatalogue,
-          (reasons) => missing.push(...reasons),
-          async () => {},
-        )
-      : broker.reader.read({ hostId, ...range });
-    for await (const result of results) {
+    const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
+    for await (const result of broker.reader.scan({ hostIds: [hostId], range }, complain, async () => {})) {
       missing.push(...result.missing);
-      runs.push(...("runs" in result ? result.runs : result.columns));
+      runs.push(...result.runs);
     }
     compare(runs, missing);
   }

@@ -28,7 +28,6 @@ it.each(seeds)(
       replicationFactor: 3,
       members: 5,
       zoneQuorum: seed % 4 !== 3,
-      scans: seed % 3 !== 0,
       drawsDeletes: seed % 5 === 0,
       ...(seed % 2 === 0 && { shardByHost: true, divides: true }),
     });
@@ -38,12 +37,12 @@ it.each(seeds)(
   },
 );
 
-it.each([true, false])("reads stay complete while a zone is dead, with scans: %s (R23)", async (scans) => {
+it("reads stay complete while a zone is dead (R23)", async () => {
   const script = [
     killZone(5_000, 3_000),
     at(7_000, (simulation) => simulation.checkComplete(["c", "d", "e"])),
   ];
-  const options: SimulationOptions = { seed: 1, ...five, scans, script };
+  const options: SimulationOptions = { seed: 1, ...five, script };
   expect((await simulate({ ...options, zoneQuorum: true })).violations).toEqual([]);
   expect((await simulate(options)).violations).toContainEqual(expect.stringContaining("is partial"));
 });
@@ -121,7 +120,6 @@ it.each(["xxyyz", "xxxyyzz"])(
         members: zones.length,
         faultsMs: 11_000,
         zoneQuorum,
-        scans: true,
         hasFaultyStores: true,
         mayLoseData: !zoneQuorum,
         prepare: (simulation) => {

@@ -161,7 +161,7 @@ export type AlertCursor = Message<"mon.v1.AlertCursor"> & {
   logRevision: bigint;
 
   /**
-   * The revision of its posted alerts; absent if its release has none.
+   * The revision of its posted alerts.
    *
    * @generated from field: optional uint64 posted_revision = 4;
    */

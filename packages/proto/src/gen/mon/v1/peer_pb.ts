@@ -313,7 +313,7 @@ export type PingResponse = Message<"mon.v1.PingResponse"> & {
   unreachableNodeIds: string[];
 
   /**
-   * How much of its uptime its event loop was busy, in milliseconds; 0 from a release that does not report health.
+   * How much of its uptime its event loop was busy, in milliseconds.
    *
    * @generated from field: double busy_ms = 12;
    */
@@ -425,7 +425,7 @@ export type ForwardedFragment = Message<"mon.v1.ForwardedFragment"> & {
   samples: Uint8Array;
 
   /**
-   * The samples of the same series at this and later times of one block. It is sent from command version 10 on.
+   * The samples of the same series at this and later times of one block.
    *
    * @generated from field: mon.v1.ForwardedColumns columns = 6;
    */

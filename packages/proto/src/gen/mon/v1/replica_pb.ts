@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/replica.proto.
  */
 export const file_mon_v1_replica: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSK4AQoUV3JpdGVSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISLAoJZnJhZ21lbnRzGAIgAygLMhkubW9uLnYxLkZvcndhcmRlZEZyYWdtZW50EhYKDnNsb3RfZnJhZ21lbnRzGAMgASgMEjMKFHNsb3RfY29uZmxpY3RfY2hlY2tzGAQgAygOMhUubW9uLnYxLkNvbmZsaWN0Q2hlY2sihgEKFVdyaXRlUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIkCgVmYXRlcxgCIAMoCzIVLm1vbi52MS5Gb3J3YXJkZWRGYXRlEg4KBm1hcHBlZBgDIAMoDRIQCgh1bm1hcHBlZBgEIAMoDSK/AQoTUmVhZFJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEhAKCHN0YXJ0X21zGAMgASgDEg4KBmVuZF9tcxgEIAEoAxIhCghtYXRjaGVycxgFIAMoCzIPLm1vbi52MS5NYXRjaGVyEisKCXNlbGVjdGlvbhgGIAEoCzIYLm1vbi52MS5SZXBsaWNhU2VsZWN0aW9uIocBChBSZXBsaWNhU2VsZWN0aW9uEg0KBWhvc3RzGAEgAygJEhAKCHN0YXJ0X21zGAIgASgDEg4KBmVuZF9tcxgDIAEoAxIrCglyZWR1Y3Rpb24YBCABKAsyGC5tb24udjEuUmVwbGljYVJlZHVjdGlvbhIVCg1vd25lcl9ub2RlX2lkGAUgASgJImkKEFJlcGxpY2FSZWR1Y3Rpb24SDAoEa2VlcBgBIAEoCRIOCgZlbmRfbXMYAiABKAMSDwoHc3RlcF9tcxgDIAEoBBIQCghyYW5nZV9tcxgEIAEoBBIUCgxpc19sYXN0X29ubHkYBSABKAgiYgoTUmVwbGljYVJlZHVjZWRCbG9jaxIWCg5ibG9ja19zdGFydF9tcxgBIAEoAxIPCgdpZF9oaWdoGAIgASgHEg4KBmlkX2xvdxgDIAEoBxISCgppc19vbWl0dGVkGAQgASgIIloKEUdldENoYW5nZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBmxvZ19pZBgCIAEoCRIOCgZjaGFuZ2UYAyABKAQiWwoSR2V0Q2hhbmdlc1Jlc3BvbnNlEg4KBmxvZ19pZBgBIAEoCRIOCgZjaGFuZ2UYAiABKAQSDgoGaXNfYWxsGAMgASgIEhUKDXRpbWVzdGFtcHNfbXMYBCADKAMiOwoPUmVwbGljYVNlbGVjdGVkEigKBWhvc3RzGAEgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzIrQBChRSZWFkUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxImCgdjb2x1bW5zGAIgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4SEQoJY29uZmxpY3RzGAMgASgEEg8KB21pc3NpbmcYBCADKAkSKQoIc2VsZWN0ZWQYBSABKAsyFy5tb24udjEuUmVwbGljYVNlbGVjdGVkIp8BCg1SZXBsaWNhQ29sdW1uEgwKBG5hbWUYASABKAkSHQoGbGFiZWxzGAIgAygLMg0ubW9uLnYxLkxhYmVsEhoKBGtpbmQYAyABKA4yDC5tb24udjEuS2luZBIVCg10aW1lc3RhbXBzX21zGAQgASgMEg4KBnZhbHVlcxgFIAEoDBINCgVmbGFncxgGIAEoDBIPCgdza2lwcGVkGAcgASgMIo4CChNTY2FuUmVwbGljYXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISEAoIc3RhcnRfbXMYBCABKAMSDgoGZW5kX21zGAUgASgDEicKB2RpZ2VzdHMYBiABKAsyFi5tb24udjEuUmVwbGljYURpZ2VzdHMSEgoKd2l0aF9mbGFncxgHIAEoCBIlCgZzdWJzZXQYCCABKAsyFS5tb24udjEuUmVwbGljYVN1YnNldBIYChBob3N0X3NhbXBsZXNfbWF4GAkgASgNIl8KDVJlcGxpY2FTdWJzZXQSJAoGc2hhcmVzGAEgAygLMhQubW9uLnYxLlJlcGxpY2FTaGFyZRITCgtzaGFyZF9pbmRleBgCIAEoDRITCgtzaGFyZF9jb3VudBgDIAEoDSIvCgxSZXBsaWNhU2hhcmUSEAoIaW5zdGFuY2UYASABKAkSDQoFc2hhcmUYAiABKAEiMwoQUmVwbGljYUxhcmdlSG9zdBIPCgdob3N0X2lkGAEgASgJEg4KBnNoYXJkcxgCIAEoDSJyCg5SZXBsaWNhRGlnZXN0cxIPCgdub2RlX2lkGAEgASgJEg4KBmVuZF9tcxgCIAEoAxIrCglyZWR1Y3Rpb24YAyABKAsyGC5tb24udjEuUmVwbGljYVJlZHVjdGlvbhISCgphYnNlbnRfaWRzGAQgAygJIjcKE1JlcGxpY2FCYXRjaERpZ2VzdHMSEAoIaG9zdF9pZHMYASABKAkSDgoGYmxvY2tzGAIgASgMIoACChRTY2FuUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIqCgZwYWNrZWQYAiABKAsyGi5tb24udjEuUmVwbGljYVBhY2tlZEhvc3RzEg8KB21pc3NpbmcYAyADKAkSLAoHZGlnZXN0cxgFIAEoCzIbLm1vbi52MS5SZXBsaWNhQmF0Y2hEaWdlc3RzEg8KB3RhcmdldHMYBiABKAkSEQoJaGFzX2ZsYWdzGAcgASgIEiwKCmxhcmdlX2hvc3QYCCABKAsyGC5tb24udjEuUmVwbGljYUxhcmdlSG9zdEoECAQQBSJDChJSZXBsaWNhUGFja2VkSG9zdHMSDQoFdGV4dHMYASABKAkSDQoFaW5kZXgYAiABKAwSDwoHbnVtYmVycxgDIAEoDCI6ChFMaXN0TG9zc2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlciJgChJMaXN0TG9zc2VzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSIwoGbG9zc2VzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FMb3NzIi8KC1JlcGxpY2FMb3NzEhAKCHN0YXJ0X21zGAEgASgBEg4KBmVuZF9tcxgCIAEoASLXAQoVTGlzdFBhcnRpdGlvbnNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEhUKDW93bmVyX25vZGVfaWQYAiABKAkSFAoMa2VwdF9mcm9tX21zGAMgASgDEh0KEGNsb3NlZF9iZWZvcmVfbXMYBCABKANIAIgBARInCgVhZnRlchgFIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEg0KBWxpbWl0GAYgASgNQhMKEV9jbG9zZWRfYmVmb3JlX21zIm0KFkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSLAoKcGFydGl0aW9ucxgCIAMoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uInsKDFJlcGxpY2FQaWVjZRIQCghpc19jaHVuaxgBIAEoCBIUCgx0aW1lc3RhbXBfbXMYAiABKAMSDwoHaWRfaGlnaBgDIAEoBxIOCgZpZF9sb3cYBCABKAcSDwoHY29udGVudBgFIAEoDBIRCglpc19wYWNrZWQYBiABKAgiRwoLUmVwbGljYVBhcnQSKwoJcGFydGl0aW9uGAEgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SCwoDaWRzGAIgASgMInAKEFB1bGxQYXJ0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIl0KEVB1bGxQYXJ0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiEKBXBhcnRzGAIgAygLMhIubW9uLnYxLlB1bGxlZFBhcnQiRAoKUHVsbGVkUGFydBIQCghtYW5pZmVzdBgBIAEoDBIkCgZwaWVjZXMYAiADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlInIKEkdldFJlY2VpcHRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iUgoOUmVwbGljYVJlY2VpcHQSDAoEaGVsZBgBIAEoDRIQCghzdW1faGlnaBgCIAEoBxIPCgdzdW1fbG93GAMgASgHEg8KB2xhY2tpbmcYBCABKAwiZgoTR2V0UmVjZWlwdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCghyZWNlaXB0cxgCIAMoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCKNAQoRR2l2ZVBpZWNlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISKwoJcGFydGl0aW9uGAIgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SJAoGcGllY2VzGAMgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJkChJHaXZlUGllY2VzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJwoHcmVjZWlwdBgCIAEoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCL8AQoRTGlzdFNlcmllc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzdGFydF9tcxgEIAEoA0gAiAEBEhMKBmVuZF9tcxgFIAEoA0gBiAEBEhYKDmFjY2VwdHNfcGFja2VkGAYgASgIEhcKD2FjY2VwdHNfdGFyZ2V0cxgHIAEoCBIZChFhY2NlcHRzX3ZhbHVlc19vZhgIIAEoCUILCglfc3RhcnRfbXNCCQoHX2VuZF9tcyKRAQoSTGlzdFNlcmllc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzEioKBnBhY2tlZBgDIAEoCzIaLm1vbi52MS5SZXBsaWNhUGFja2VkSG9zdHMieQoRUmVwbGljYUhvc3RTZXJpZXMSDwoHaG9zdF9pZBgBIAEoCRIlCgZzZXJpZXMYAiADKAsyFS5tb24udjEuUmVwbGljYUNvbHVtbhIsCgdyZWR1Y2VkGAMgAygLMhsubW9uLnYxLlJlcGxpY2FSZWR1Y2VkQmxvY2sijwEKEEdldExhdGVzdFJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzaW5jZV9tcxgEIAEoA0gAiAEBQgsKCV9zaW5jZV9tcyJkChFHZXRMYXRlc3RSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCgVob3N0cxgCIAMoCzIZLm1vbi52MS5SZXBsaWNhSG9zdExhdGVzdCJiChFSZXBsaWNhSG9zdExhdGVzdBIPCgdob3N0X2lkGAEgASgJEhQKDGxhc3Rfc2Vlbl9tcxgCIAEoAxImCgdzYW1wbGVzGAMgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4ihQEKF0xpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBnByZWZpeBgCIAEoCRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDRIVCg1zZWVuX3NpbmNlX21zGAUgASgDInMKGExpc3RSZXBsaWNhSG9zdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIbCgVob3N0cxgCIAMoCzIMLm1vbi52MS5Ib3N0EhMKC2hvc3RzX3RvdGFsGAMgASgEIsEBChZTZXRIb3N0TWV0YWRhdGFSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg8KB2hvc3RfaWQYAiABKAkSPgoIbWV0YWRhdGEYAyADKAsyLC5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVxdWVzdC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJAChdTZXRIb3N0TWV0YWRhdGFSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cyJjChRXYXRjaFJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIkCgZ3YW50ZWQYAiABKAsyFC5tb24udjEuV2F0Y2hSZXF1ZXN0IlAKFVdhdGNoUmVwbGljYXNSZXNwb25zZRIfCgdyZXBvcnRzGAEgAygLMg4ubW9uLnYxLlJlcG9ydBIWCg5yZXBvcnRzX21pc3NlZBgCIAEoDSJ+ChVTdXJ2ZXlSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISKwoKc2VsZWN0aW9ucxgCIAMoCzIXLm1vbi52MS5TdXJ2ZXlTZWxlY3Rpb24SEQoJYm91bmRzX21zGAMgAygBIlYKD1N1cnZleVNlbGVjdGlvbhIhCghtYXRjaGVycxgBIAMoCzIPLm1vbi52MS5NYXRjaGVyEhAKCHN0YXJ0X21zGAIgASgBEg4KBmVuZF9tcxgDIAEoASJ1ChZTdXJ2ZXlSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhIKCnN0b3JlX21hcmsYAiABKAkSDQoFaG9zdHMYAyABKAkSEQoJY2hlY2tzdW1zGAQgASgMIjwKE0dldFN0b3JlU2l6ZVJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXIiNwoUR2V0U3RvcmVTaXplUmVzcG9uc2USHwoEc2l6ZRgBIAEoCzIRLm1vbi52MS5TdG9yZVNpemUiYwoYTGlzdEhvdXJDaGVja3N1bXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEhAKCHN0YXJ0X21zGAIgASgBEg4KBmVuZF9tcxgDIAEoASJoChlMaXN0SG91ckNoZWNrc3Vtc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhEKCXN0YXJ0c19tcxgCIAMoARIRCgljaGVja3N1bXMYAyADKAYy0gkKDlJlcGxpY2FTZXJ2aWNlEk0KDFJlYWRSZXBsaWNhcxIbLm1vbi52MS5SZWFkUmVwbGljYXNSZXF1ZXN0GhwubW9uLnYxLlJlYWRSZXBsaWNhc1Jlc3BvbnNlKAEwARJLCgxTY2FuUmVwbGljYXMSGy5tb24udjEuU2NhblJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5TY2FuUmVwbGljYXNSZXNwb25zZTABElEKDlN1cnZleVJlcGxpY2FzEh0ubW9uLnYxLlN1cnZleVJlcGxpY2FzUmVxdWVzdBoeLm1vbi52MS5TdXJ2ZXlSZXBsaWNhc1Jlc3BvbnNlMAESQwoKTGlzdExvc3NlcxIZLm1vbi52MS5MaXN0TG9zc2VzUmVxdWVzdBoaLm1vbi52MS5MaXN0TG9zc2VzUmVzcG9uc2USSQoMR2V0U3RvcmVTaXplEhsubW9uLnYxLkdldFN0b3JlU2l6ZVJlcXVlc3QaHC5tb24udjEuR2V0U3RvcmVTaXplUmVzcG9uc2USTwoOTGlzdFBhcnRpdGlvbnMSHS5tb24udjEuTGlzdFBhcnRpdGlvbnNSZXF1ZXN0Gh4ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USWAoRTGlzdEhvdXJDaGVja3N1bXMSIC5tb24udjEuTGlzdEhvdXJDaGVja3N1bXNSZXF1ZXN0GiEubW9uLnYxLkxpc3RIb3VyQ2hlY2tzdW1zUmVzcG9uc2USQAoJUHVsbFBhcnRzEhgubW9uLnYxLlB1bGxQYXJ0c1JlcXVlc3QaGS5tb24udjEuUHVsbFBhcnRzUmVzcG9uc2USRgoLR2V0UmVjZWlwdHMSGi5tb24udjEuR2V0UmVjZWlwdHNSZXF1ZXN0GhsubW9uLnYxLkdldFJlY2VpcHRzUmVzcG9uc2USQwoKR2l2ZVBpZWNlcxIZLm1vbi52MS5HaXZlUGllY2VzUmVxdWVzdBoaLm1vbi52MS5HaXZlUGllY2VzUmVzcG9uc2USRQoKTGlzdFNlcmllcxIZLm1vbi52MS5MaXN0U2VyaWVzUmVxdWVzdBoaLm1vbi52MS5MaXN0U2VyaWVzUmVzcG9uc2UwARJACglHZXRMYXRlc3QSGC5tb24udjEuR2V0TGF0ZXN0UmVxdWVzdBoZLm1vbi52MS5HZXRMYXRlc3RSZXNwb25zZRJVChBMaXN0UmVwbGljYUhvc3RzEh8ubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0GiAubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXNwb25zZRJDCgpHZXRDaGFuZ2VzEhkubW9uLnYxLkdldENoYW5nZXNSZXF1ZXN0GhoubW9uLnYxLkdldENoYW5nZXNSZXNwb25zZRJSCg9TZXRIb3N0TWV0YWRhdGESHi5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBofLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXNwb25zZRJOCg1XYXRjaFJlcGxpY2FzEhwubW9uLnYxLldhdGNoUmVwbGljYXNSZXF1ZXN0Gh0ubW9uLnYxLldhdGNoUmVwbGljYXNSZXNwb25zZTABYgZwcm90bzM", [file_mon_v1_cluster, file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
+  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSK4AQoUV3JpdGVSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISLAoJZnJhZ21lbnRzGAIgAygLMhkubW9uLnYxLkZvcndhcmRlZEZyYWdtZW50EhYKDnNsb3RfZnJhZ21lbnRzGAMgASgMEjMKFHNsb3RfY29uZmxpY3RfY2hlY2tzGAQgAygOMhUubW9uLnYxLkNvbmZsaWN0Q2hlY2sihgEKFVdyaXRlUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIkCgVmYXRlcxgCIAMoCzIVLm1vbi52MS5Gb3J3YXJkZWRGYXRlEg4KBm1hcHBlZBgDIAMoDRIQCgh1bm1hcHBlZBgEIAMoDSKYAQoTUmVhZFJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEhAKCHN0YXJ0X21zGAMgASgDEg4KBmVuZF9tcxgEIAEoAxIhCghtYXRjaGVycxgFIAMoCzIPLm1vbi52MS5NYXRjaGVySgQIBhAHImkKEFJlcGxpY2FSZWR1Y3Rpb24SDAoEa2VlcBgBIAEoCRIOCgZlbmRfbXMYAiABKAMSDwoHc3RlcF9tcxgDIAEoBBIQCghyYW5nZV9tcxgEIAEoBBIUCgxpc19sYXN0X29ubHkYBSABKAgiWgoRR2V0Q2hhbmdlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDgoGbG9nX2lkGAIgASgJEg4KBmNoYW5nZRgDIAEoBCJbChJHZXRDaGFuZ2VzUmVzcG9uc2USDgoGbG9nX2lkGAEgASgJEg4KBmNoYW5nZRgCIAEoBBIOCgZpc19hbGwYAyABKAgSFQoNdGltZXN0YW1wc19tcxgEIAMoAyKPAQoUUmVhZFJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJgoHY29sdW1ucxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEhEKCWNvbmZsaWN0cxgDIAEoBBIPCgdtaXNzaW5nGAQgAygJSgQIBRAGIpQBCg1SZXBsaWNhQ29sdW1uEgwKBG5hbWUYASABKAkSHQoGbGFiZWxzGAIgAygLMg0ubW9uLnYxLkxhYmVsEhoKBGtpbmQYAyABKA4yDC5tb24udjEuS2luZBIVCg10aW1lc3RhbXBzX21zGAQgASgMEg4KBnZhbHVlcxgFIAEoDBINCgVmbGFncxgGIAEoDEoECAcQCCKOAgoTU2NhblJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhAKCHN0YXJ0X21zGAQgASgDEg4KBmVuZF9tcxgFIAEoAxInCgdkaWdlc3RzGAYgASgLMhYubW9uLnYxLlJlcGxpY2FEaWdlc3RzEhIKCndpdGhfZmxhZ3MYByABKAgSJQoGc3Vic2V0GAggASgLMhUubW9uLnYxLlJlcGxpY2FTdWJzZXQSGAoQaG9zdF9zYW1wbGVzX21heBgJIAEoDSJfCg1SZXBsaWNhU3Vic2V0EiQKBnNoYXJlcxgBIAMoCzIULm1vbi52MS5SZXBsaWNhU2hhcmUSEwoLc2hhcmRfaW5kZXgYAiABKA0SEwoLc2hhcmRfY291bnQYAyABKA0iLwoMUmVwbGljYVNoYXJlEhAKCGluc3RhbmNlGAEgASgJEg0KBXNoYXJlGAIgASgBIjMKEFJlcGxpY2FMYXJnZUhvc3QSDwoHaG9zdF9pZBgBIAEoCRIOCgZzaGFyZHMYAiABKA0icgoOUmVwbGljYURpZ2VzdHMSDwoHbm9kZV9pZBgBIAEoCRIOCgZlbmRfbXMYAiABKAMSKwoJcmVkdWN0aW9uGAMgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24SEgoKYWJzZW50X2lkcxgEIAMoCSI3ChNSZXBsaWNhQmF0Y2hEaWdlc3RzEhAKCGhvc3RfaWRzGAEgASgJEg4KBmJsb2NrcxgCIAEoDCKAAgoUU2NhblJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKgoGcGFja2VkGAIgASgLMhoubW9uLnYxLlJlcGxpY2FQYWNrZWRIb3N0cxIPCgdtaXNzaW5nGAMgAygJEiwKB2RpZ2VzdHMYBSABKAsyGy5tb24udjEuUmVwbGljYUJhdGNoRGlnZXN0cxIPCgd0YXJnZXRzGAYgASgJEhEKCWhhc19mbGFncxgHIAEoCBIsCgpsYXJnZV9ob3N0GAggASgLMhgubW9uLnYxLlJlcGxpY2FMYXJnZUhvc3RKBAgEEAUiQwoSUmVwbGljYVBhY2tlZEhvc3RzEg0KBXRleHRzGAEgASgJEg0KBWluZGV4GAIgASgMEg8KB251bWJlcnMYAyABKAwiOgoRTGlzdExvc3Nlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXIiYAoSTGlzdExvc3Nlc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiMKBmxvc3NlcxgCIAMoCzITLm1vbi52MS5SZXBsaWNhTG9zcyIvCgtSZXBsaWNhTG9zcxIQCghzdGFydF9tcxgBIAEoARIOCgZlbmRfbXMYAiABKAEi1wEKFUxpc3RQYXJ0aXRpb25zUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIVCg1vd25lcl9ub2RlX2lkGAIgASgJEhQKDGtlcHRfZnJvbV9tcxgDIAEoAxIdChBjbG9zZWRfYmVmb3JlX21zGAQgASgDSACIAQESJwoFYWZ0ZXIYBSABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhINCgVsaW1pdBgGIAEoDUITChFfY2xvc2VkX2JlZm9yZV9tcyJtChZMaXN0UGFydGl0aW9uc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiwKCnBhcnRpdGlvbnMYAiADKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbiJ7CgxSZXBsaWNhUGllY2USEAoIaXNfY2h1bmsYASABKAgSFAoMdGltZXN0YW1wX21zGAIgASgDEg8KB2lkX2hpZ2gYAyABKAcSDgoGaWRfbG93GAQgASgHEg8KB2NvbnRlbnQYBSABKAwSEQoJaXNfcGFja2VkGAYgASgIIkcKC1JlcGxpY2FQYXJ0EisKCXBhcnRpdGlvbhgBIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEgsKA2lkcxgCIAEoDCJwChBQdWxsUGFydHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiIKBXBhcnRzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FQYXJ0EhEKCWJ5dGVzX21heBgDIAEoDSJdChFQdWxsUGFydHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIhCgVwYXJ0cxgCIAMoCzISLm1vbi52MS5QdWxsZWRQYXJ0IkQKClB1bGxlZFBhcnQSEAoIbWFuaWZlc3QYASABKAwSJAoGcGllY2VzGAIgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJyChJHZXRSZWNlaXB0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIlIKDlJlcGxpY2FSZWNlaXB0EgwKBGhlbGQYASABKA0SEAoIc3VtX2hpZ2gYAiABKAcSDwoHc3VtX2xvdxgDIAEoBxIPCgdsYWNraW5nGAQgASgMImYKE0dldFJlY2VpcHRzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoIcmVjZWlwdHMYAiADKAsyFi5tb24udjEuUmVwbGljYVJlY2VpcHQijQEKEUdpdmVQaWVjZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEisKCXBhcnRpdGlvbhgCIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEiQKBnBpZWNlcxgDIAMoCzIULm1vbi52MS5SZXBsaWNhUGllY2UiZAoSR2l2ZVBpZWNlc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEicKB3JlY2VpcHQYAiABKAsyFi5tb24udjEuUmVwbGljYVJlY2VpcHQi/AEKEUxpc3RTZXJpZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISFQoIc3RhcnRfbXMYBCABKANIAIgBARITCgZlbmRfbXMYBSABKANIAYgBARIWCg5hY2NlcHRzX3BhY2tlZBgGIAEoCBIXCg9hY2NlcHRzX3RhcmdldHMYByABKAgSGQoRYWNjZXB0c192YWx1ZXNfb2YYCCABKAlCCwoJX3N0YXJ0X21zQgkKB19lbmRfbXMibQoSTGlzdFNlcmllc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEioKBnBhY2tlZBgDIAEoCzIaLm1vbi52MS5SZXBsaWNhUGFja2VkSG9zdHNKBAgCEAMijwEKEEdldExhdGVzdFJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzaW5jZV9tcxgEIAEoA0gAiAEBQgsKCV9zaW5jZV9tcyJkChFHZXRMYXRlc3RSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCgVob3N0cxgCIAMoCzIZLm1vbi52MS5SZXBsaWNhSG9zdExhdGVzdCJiChFSZXBsaWNhSG9zdExhdGVzdBIPCgdob3N0X2lkGAEgASgJEhQKDGxhc3Rfc2Vlbl9tcxgCIAEoAxImCgdzYW1wbGVzGAMgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4ihQEKF0xpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBnByZWZpeBgCIAEoCRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDRIVCg1zZWVuX3NpbmNlX21zGAUgASgDInMKGExpc3RSZXBsaWNhSG9zdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIbCgVob3N0cxgCIAMoCzIMLm1vbi52MS5Ib3N0EhMKC2hvc3RzX3RvdGFsGAMgASgEIsEBChZTZXRIb3N0TWV0YWRhdGFSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg8KB2hvc3RfaWQYAiABKAkSPgoIbWV0YWRhdGEYAyADKAsyLC5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVxdWVzdC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJAChdTZXRIb3N0TWV0YWRhdGFSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cyJjChRXYXRjaFJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIkCgZ3YW50ZWQYAiABKAsyFC5tb24udjEuV2F0Y2hSZXF1ZXN0IlAKFVdhdGNoUmVwbGljYXNSZXNwb25zZRIfCgdyZXBvcnRzGAEgAygLMg4ubW9uLnYxLlJlcG9ydBIWCg5yZXBvcnRzX21pc3NlZBgCIAEoDSJ+ChVTdXJ2ZXlSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISKwoKc2VsZWN0aW9ucxgCIAMoCzIXLm1vbi52MS5TdXJ2ZXlTZWxlY3Rpb24SEQoJYm91bmRzX21zGAMgAygBIlYKD1N1cnZleVNlbGVjdGlvbhIhCghtYXRjaGVycxgBIAMoCzIPLm1vbi52MS5NYXRjaGVyEhAKCHN0YXJ0X21zGAIgASgBEg4KBmVuZF9tcxgDIAEoASJ1ChZTdXJ2ZXlSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhIKCnN0b3JlX21hcmsYAiABKAkSDQoFaG9zdHMYAyABKAkSEQoJY2hlY2tzdW1zGAQgASgMIjwKE0dldFN0b3JlU2l6ZVJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXIiNwoUR2V0U3RvcmVTaXplUmVzcG9uc2USHwoEc2l6ZRgBIAEoCzIRLm1vbi52MS5TdG9yZVNpemUiYwoYTGlzdEhvdXJDaGVja3N1bXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEhAKCHN0YXJ0X21zGAIgASgBEg4KBmVuZF9tcxgDIAEoASJoChlMaXN0SG91ckNoZWNrc3Vtc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhEKCXN0YXJ0c19tcxgCIAMoARIRCgljaGVja3N1bXMYAyADKAYy0gkKDlJlcGxpY2FTZXJ2aWNlEk0KDFJlYWRSZXBsaWNhcxIbLm1vbi52MS5SZWFkUmVwbGljYXNSZXF1ZXN0GhwubW9uLnYxLlJlYWRSZXBsaWNhc1Jlc3BvbnNlKAEwARJLCgxTY2FuUmVwbGljYXMSGy5tb24udjEuU2NhblJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5TY2FuUmVwbGljYXNSZXNwb25zZTABElEKDlN1cnZleVJlcGxpY2FzEh0ubW9uLnYxLlN1cnZleVJlcGxpY2FzUmVxdWVzdBoeLm1vbi52MS5TdXJ2ZXlSZXBsaWNhc1Jlc3BvbnNlMAESQwoKTGlzdExvc3NlcxIZLm1vbi52MS5MaXN0TG9zc2VzUmVxdWVzdBoaLm1vbi52MS5MaXN0TG9zc2VzUmVzcG9uc2USSQoMR2V0U3RvcmVTaXplEhsubW9uLnYxLkdldFN0b3JlU2l6ZVJlcXVlc3QaHC5tb24udjEuR2V0U3RvcmVTaXplUmVzcG9uc2USTwoOTGlzdFBhcnRpdGlvbnMSHS5tb24udjEuTGlzdFBhcnRpdGlvbnNSZXF1ZXN0Gh4ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USWAoRTGlzdEhvdXJDaGVja3N1bXMSIC5tb24udjEuTGlzdEhvdXJDaGVja3N1bXNSZXF1ZXN0GiEubW9uLnYxLkxpc3RIb3VyQ2hlY2tzdW1zUmVzcG9uc2USQAoJUHVsbFBhcnRzEhgubW9uLnYxLlB1bGxQYXJ0c1JlcXVlc3QaGS5tb24udjEuUHVsbFBhcnRzUmVzcG9uc2USRgoLR2V0UmVjZWlwdHMSGi5tb24udjEuR2V0UmVjZWlwdHNSZXF1ZXN0GhsubW9uLnYxLkdldFJlY2VpcHRzUmVzcG9uc2USQwoKR2l2ZVBpZWNlcxIZLm1vbi52MS5HaXZlUGllY2VzUmVxdWVzdBoaLm1vbi52MS5HaXZlUGllY2VzUmVzcG9uc2USRQoKTGlzdFNlcmllcxIZLm1vbi52MS5MaXN0U2VyaWVzUmVxdWVzdBoaLm1vbi52MS5MaXN0U2VyaWVzUmVzcG9uc2UwARJACglHZXRMYXRlc3QSGC5tb24udjEuR2V0TGF0ZXN0UmVxdWVzdBoZLm1vbi52MS5HZXRMYXRlc3RSZXNwb25zZRJVChBMaXN0UmVwbGljYUhvc3RzEh8ubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0GiAubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXNwb25zZRJDCgpHZXRDaGFuZ2VzEhkubW9uLnYxLkdldENoYW5nZXNSZXF1ZXN0GhoubW9uLnYxLkdldENoYW5nZXNSZXNwb25zZRJSCg9TZXRIb3N0TWV0YWRhdGESHi5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBofLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXNwb25zZRJOCg1XYXRjaFJlcGxpY2FzEhwubW9uLnYxLldhdGNoUmVwbGljYXNSZXF1ZXN0Gh0ubW9uLnYxLldhdGNoUmVwbGljYXNSZXNwb25zZTABYgZwcm90bzM", [file_mon_v1_cluster, file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * The caller.
@@ -251,13 +251,6 @@ export type ReadReplicasRequest = Message<"mon.v1.ReadReplicasRequest"> & {
    * @generated from field: repeated mon.v1.Matcher matchers = 5;
    */
   matchers: Matcher[];
-
-  /**
-   * When set, this is read instead of the host and the range above. A broker that does not know this field reads those.
-   *
-   * @generated from field: mon.v1.ReplicaSelection selection = 6;
-   */
-  selection?: ReplicaSelection | undefined;
 };
 
 /**
@@ -266,55 +259,6 @@ export type ReadReplicasRequest = Message<"mon.v1.ReadReplicasRequest"> & {
  */
 export const ReadReplicasRequestSchema: GenMessage<ReadReplicasRequest> = /*@__PURE__*/
   messageDesc(file_mon_v1_replica, 5);
-
-/**
- * A time range of many hosts.
- *
- * @generated from message mon.v1.ReplicaSelection
- */
-export type ReplicaSelection = Message<"mon.v1.ReplicaSelection"> & {
-  /**
-   * Hosts by id.
-   *
-   * @generated from field: repeated string hosts = 1;
-   */
-  hosts: string[];
-
-  /**
-   * The start, in milliseconds since the Unix epoch.
-   *
-   * @generated from field: int64 start_ms = 2;
-   */
-  startMs: bigint;
-
-  /**
-   * The end (inclusive), in milliseconds since the Unix epoch.
-   *
-   * @generated from field: int64 end_ms = 3;
-   */
-  endMs: bigint;
-
-  /**
-   * When set, the broker may reduce blocks that it has in one chunk.
-   *
-   * @generated from field: mon.v1.ReplicaReduction reduction = 4;
-   */
-  reduction?: ReplicaReduction | undefined;
-
-  /**
-   * The id of the broker that is asked. When set, it may omit the samples of reducible blocks whose first owner is another broker.
-   *
-   * @generated from field: string owner_node_id = 5;
-   */
-  ownerNodeId: string;
-};
-
-/**
- * Describes the message mon.v1.ReplicaSelection.
- * Use `create(ReplicaSelectionSchema)` to create a new message.
- */
-export const ReplicaSelectionSchema: GenMessage<ReplicaSelection> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 6);
 
 /**
  * Windows of a query. The samples between two of their edges may be replaced by two entries.
@@ -363,49 +307,7 @@ export type ReplicaReduction = Message<"mon.v1.ReplicaReduction"> & {
  * Use `create(ReplicaReductionSchema)` to create a new message.
  */
 export const ReplicaReductionSchema: GenMessage<ReplicaReduction> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 7);
-
-/**
- * A block that was reduced.
- *
- * @generated from message mon.v1.ReplicaReducedBlock
- */
-export type ReplicaReducedBlock = Message<"mon.v1.ReplicaReducedBlock"> & {
-  /**
-   * The start of the block, in milliseconds since the Unix epoch.
-   *
-   * @generated from field: int64 block_start_ms = 1;
-   */
-  blockStartMs: bigint;
-
-  /**
-   * The first half of the id of its only chunk.
-   *
-   * @generated from field: fixed32 id_high = 2;
-   */
-  idHigh: number;
-
-  /**
-   * The second half.
-   *
-   * @generated from field: fixed32 id_low = 3;
-   */
-  idLow: number;
-
-  /**
-   * Whether the answer has none of its samples.
-   *
-   * @generated from field: bool is_omitted = 4;
-   */
-  isOmitted: boolean;
-};
-
-/**
- * Describes the message mon.v1.ReplicaReducedBlock.
- * Use `create(ReplicaReducedBlockSchema)` to create a new message.
- */
-export const ReplicaReducedBlockSchema: GenMessage<ReplicaReducedBlock> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 8);
+  messageDesc(file_mon_v1_replica, 6);
 
 /**
  * A request for changes.
@@ -440,7 +342,7 @@ export type GetChangesRequest = Message<"mon.v1.GetChangesRequest"> & {
  * Use `create(GetChangesRequestSchema)` to create a new message.
  */
 export const GetChangesRequestSchema: GenMessage<GetChangesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 9);
+  messageDesc(file_mon_v1_replica, 7);
 
 /**
  * What has changed.
@@ -482,28 +384,7 @@ export type GetChangesResponse = Message<"mon.v1.GetChangesResponse"> & {
  * Use `create(GetChangesResponseSchema)` to create a new message.
  */
 export const GetChangesResponseSchema: GenMessage<GetChangesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 10);
-
-/**
- * A part of the samples of a selection.
- *
- * @generated from message mon.v1.ReplicaSelected
- */
-export type ReplicaSelected = Message<"mon.v1.ReplicaSelected"> & {
-  /**
-   * Columns without flags, by host; later ones may have later samples of the same series.
-   *
-   * @generated from field: repeated mon.v1.ReplicaHostSeries hosts = 1;
-   */
-  hosts: ReplicaHostSeries[];
-};
-
-/**
- * Describes the message mon.v1.ReplicaSelected.
- * Use `create(ReplicaSelectedSchema)` to create a new message.
- */
-export const ReplicaSelectedSchema: GenMessage<ReplicaSelected> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 11);
+  messageDesc(file_mon_v1_replica, 8);
 
 /**
  * A part of the result.
@@ -538,13 +419,6 @@ export type ReadReplicasResponse = Message<"mon.v1.ReadReplicasResponse"> & {
    * @generated from field: repeated string missing = 4;
    */
   missing: string[];
-
-  /**
-   * In each message of the answer to a selection; absent when the broker did not read it.
-   *
-   * @generated from field: mon.v1.ReplicaSelected selected = 5;
-   */
-  selected?: ReplicaSelected | undefined;
 };
 
 /**
@@ -552,7 +426,7 @@ export type ReadReplicasResponse = Message<"mon.v1.ReadReplicasResponse"> & {
  * Use `create(ReadReplicasResponseSchema)` to create a new message.
  */
 export const ReadReplicasResponseSchema: GenMessage<ReadReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 12);
+  messageDesc(file_mon_v1_replica, 9);
 
 /**
  * Samples of one series. Numbers are little-endian bytes, which preserves NaNs.
@@ -601,13 +475,6 @@ export type ReplicaColumn = Message<"mon.v1.ReplicaColumn"> & {
    * @generated from field: bytes flags = 6;
    */
   flags: Uint8Array;
-
-  /**
-   * After a reduction: how many samples were left out before each entry, as 32-bit integers.
-   *
-   * @generated from field: bytes skipped = 7;
-   */
-  skipped: Uint8Array;
 };
 
 /**
@@ -615,7 +482,7 @@ export type ReplicaColumn = Message<"mon.v1.ReplicaColumn"> & {
  * Use `create(ReplicaColumnSchema)` to create a new message.
  */
 export const ReplicaColumnSchema: GenMessage<ReplicaColumn> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 13);
+  messageDesc(file_mon_v1_replica, 10);
 
 /**
  * A selection of samples.
@@ -692,7 +559,7 @@ export type ScanReplicasRequest = Message<"mon.v1.ScanReplicasRequest"> & {
  * Use `create(ScanReplicasRequestSchema)` to create a new message.
  */
 export const ScanReplicasRequestSchema: GenMessage<ScanReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 14);
+  messageDesc(file_mon_v1_replica, 11);
 
 /**
  * A subset of series, chosen by a hash of their labels.
@@ -727,7 +594,7 @@ export type ReplicaSubset = Message<"mon.v1.ReplicaSubset"> & {
  * Use `create(ReplicaSubsetSchema)` to create a new message.
  */
 export const ReplicaSubsetSchema: GenMessage<ReplicaSubset> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 15);
+  messageDesc(file_mon_v1_replica, 12);
 
 /**
  * How many series of an instance a subset has.
@@ -755,7 +622,7 @@ export type ReplicaShare = Message<"mon.v1.ReplicaShare"> & {
  * Use `create(ReplicaShareSchema)` to create a new message.
  */
 export const ReplicaShareSchema: GenMessage<ReplicaShare> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 16);
+  messageDesc(file_mon_v1_replica, 13);
 
 /**
  * A host that has too many samples for one batch.
@@ -783,7 +650,7 @@ export type ReplicaLargeHost = Message<"mon.v1.ReplicaLargeHost"> & {
  * Use `create(ReplicaLargeHostSchema)` to create a new message.
  */
 export const ReplicaLargeHostSchema: GenMessage<ReplicaLargeHost> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 17);
+  messageDesc(file_mon_v1_replica, 14);
 
 /**
  * Which blocks get a digest. The samples of such a block are sent by the caller if it is an owner, and otherwise by the first owner.
@@ -825,7 +692,7 @@ export type ReplicaDigests = Message<"mon.v1.ReplicaDigests"> & {
  * Use `create(ReplicaDigestsSchema)` to create a new message.
  */
 export const ReplicaDigestsSchema: GenMessage<ReplicaDigests> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 18);
+  messageDesc(file_mon_v1_replica, 15);
 
 /**
  * The digests of the selected samples of a batch's hosts.
@@ -854,7 +721,7 @@ export type ReplicaBatchDigests = Message<"mon.v1.ReplicaBatchDigests"> & {
  * Use `create(ReplicaBatchDigestsSchema)` to create a new message.
  */
 export const ReplicaBatchDigestsSchema: GenMessage<ReplicaBatchDigests> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 19);
+  messageDesc(file_mon_v1_replica, 16);
 
 /**
  * A part of a batch of hosts.
@@ -899,7 +766,7 @@ export type ScanReplicasResponse = Message<"mon.v1.ScanReplicasResponse"> & {
   targets: string;
 
   /**
-   * In each message with `packed`: confirms `with_flags`, which earlier releases ignore.
+   * In each message with `packed`: repeats `with_flags`, which a caller of 0.5.0 checks.
    *
    * @generated from field: bool has_flags = 7;
    */
@@ -918,7 +785,7 @@ export type ScanReplicasResponse = Message<"mon.v1.ScanReplicasResponse"> & {
  * Use `create(ScanReplicasResponseSchema)` to create a new message.
  */
 export const ScanReplicasResponseSchema: GenMessage<ScanReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 20);
+  messageDesc(file_mon_v1_replica, 17);
 
 /**
  * Series of hosts, in order of host id. The last host may continue in the next message.
@@ -956,7 +823,7 @@ export type ReplicaPackedHosts = Message<"mon.v1.ReplicaPackedHosts"> & {
  * Use `create(ReplicaPackedHostsSchema)` to create a new message.
  */
 export const ReplicaPackedHostsSchema: GenMessage<ReplicaPackedHosts> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 21);
+  messageDesc(file_mon_v1_replica, 18);
 
 /**
  * A request for losses.
@@ -977,7 +844,7 @@ export type ListLossesRequest = Message<"mon.v1.ListLossesRequest"> & {
  * Use `create(ListLossesRequestSchema)` to create a new message.
  */
 export const ListLossesRequestSchema: GenMessage<ListLossesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 22);
+  messageDesc(file_mon_v1_replica, 19);
 
 /**
  * Known losses.
@@ -1005,7 +872,7 @@ export type ListLossesResponse = Message<"mon.v1.ListLossesResponse"> & {
  * Use `create(ListLossesResponseSchema)` to create a new message.
  */
 export const ListLossesResponseSchema: GenMessage<ListLossesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 23);
+  messageDesc(file_mon_v1_replica, 20);
 
 /**
  * The partitions that start in a range of time may lack samples.
@@ -1033,7 +900,7 @@ export type ReplicaLoss = Message<"mon.v1.ReplicaLoss"> & {
  * Use `create(ReplicaLossSchema)` to create a new message.
  */
 export const ReplicaLossSchema: GenMessage<ReplicaLoss> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 24);
+  messageDesc(file_mon_v1_replica, 21);
 
 /**
  * Which partitions to list.
@@ -1089,7 +956,7 @@ export type ListPartitionsRequest = Message<"mon.v1.ListPartitionsRequest"> & {
  * Use `create(ListPartitionsRequestSchema)` to create a new message.
  */
 export const ListPartitionsRequestSchema: GenMessage<ListPartitionsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 25);
+  messageDesc(file_mon_v1_replica, 22);
 
 /**
  * Partitions.
@@ -1117,7 +984,7 @@ export type ListPartitionsResponse = Message<"mon.v1.ListPartitionsResponse"> & 
  * Use `create(ListPartitionsResponseSchema)` to create a new message.
  */
 export const ListPartitionsResponseSchema: GenMessage<ListPartitionsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 26);
+  messageDesc(file_mon_v1_replica, 23);
 
 /**
  * A piece of a partition.
@@ -1173,7 +1040,7 @@ export type ReplicaPiece = Message<"mon.v1.ReplicaPiece"> & {
  * Use `create(ReplicaPieceSchema)` to create a new message.
  */
 export const ReplicaPieceSchema: GenMessage<ReplicaPiece> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 27);
+  messageDesc(file_mon_v1_replica, 24);
 
 /**
  * The ids of pieces of a partition.
@@ -1201,7 +1068,7 @@ export type ReplicaPart = Message<"mon.v1.ReplicaPart"> & {
  * Use `create(ReplicaPartSchema)` to create a new message.
  */
 export const ReplicaPartSchema: GenMessage<ReplicaPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 28);
+  messageDesc(file_mon_v1_replica, 25);
 
 /**
  * A request for missing pieces.
@@ -1236,7 +1103,7 @@ export type PullPartsRequest = Message<"mon.v1.PullPartsRequest"> & {
  * Use `create(PullPartsRequestSchema)` to create a new message.
  */
 export const PullPartsRequestSchema: GenMessage<PullPartsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 29);
+  messageDesc(file_mon_v1_replica, 26);
 
 /**
  * The missing pieces.
@@ -1264,7 +1131,7 @@ export type PullPartsResponse = Message<"mon.v1.PullPartsResponse"> & {
  * Use `create(PullPartsResponseSchema)` to create a new message.
  */
 export const PullPartsResponseSchema: GenMessage<PullPartsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 30);
+  messageDesc(file_mon_v1_replica, 27);
 
 /**
  * The pieces of a partition.
@@ -1292,7 +1159,7 @@ export type PulledPart = Message<"mon.v1.PulledPart"> & {
  * Use `create(PulledPartSchema)` to create a new message.
  */
 export const PulledPartSchema: GenMessage<PulledPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 31);
+  messageDesc(file_mon_v1_replica, 28);
 
 /**
  * A request to check pieces.
@@ -1327,7 +1194,7 @@ export type GetReceiptsRequest = Message<"mon.v1.GetReceiptsRequest"> & {
  * Use `create(GetReceiptsRequestSchema)` to create a new message.
  */
 export const GetReceiptsRequestSchema: GenMessage<GetReceiptsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 32);
+  messageDesc(file_mon_v1_replica, 29);
 
 /**
  * Which of the listed pieces are on disk.
@@ -1369,7 +1236,7 @@ export type ReplicaReceipt = Message<"mon.v1.ReplicaReceipt"> & {
  * Use `create(ReplicaReceiptSchema)` to create a new message.
  */
 export const ReplicaReceiptSchema: GenMessage<ReplicaReceipt> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 33);
+  messageDesc(file_mon_v1_replica, 30);
 
 /**
  * The checked pieces.
@@ -1397,7 +1264,7 @@ export type GetReceiptsResponse = Message<"mon.v1.GetReceiptsResponse"> & {
  * Use `create(GetReceiptsResponseSchema)` to create a new message.
  */
 export const GetReceiptsResponseSchema: GenMessage<GetReceiptsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 34);
+  messageDesc(file_mon_v1_replica, 31);
 
 /**
  * Pieces to store.
@@ -1432,7 +1299,7 @@ export type GivePiecesRequest = Message<"mon.v1.GivePiecesRequest"> & {
  * Use `create(GivePiecesRequestSchema)` to create a new message.
  */
 export const GivePiecesRequestSchema: GenMessage<GivePiecesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 35);
+  messageDesc(file_mon_v1_replica, 32);
 
 /**
  * The stored pieces.
@@ -1460,7 +1327,7 @@ export type GivePiecesResponse = Message<"mon.v1.GivePiecesResponse"> & {
  * Use `create(GivePiecesResponseSchema)` to create a new message.
  */
 export const GivePiecesResponseSchema: GenMessage<GivePiecesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 36);
+  messageDesc(file_mon_v1_replica, 33);
 
 /**
  * A selection of series.
@@ -1504,7 +1371,7 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
   endMs?: bigint | undefined;
 
   /**
-   * Whether the caller reads `packed` in responses.
+   * Always true. A broker of 0.5.0 sends `packed` only if it is set.
    *
    * @generated from field: bool accepts_packed = 6;
    */
@@ -1531,7 +1398,7 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
  * Use `create(ListSeriesRequestSchema)` to create a new message.
  */
 export const ListSeriesRequestSchema: GenMessage<ListSeriesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 37);
+  messageDesc(file_mon_v1_replica, 34);
 
 /**
  * Series of some hosts.
@@ -1547,14 +1414,7 @@ export type ListSeriesResponse = Message<"mon.v1.ListSeriesResponse"> & {
   status?: ReplicaStatus | undefined;
 
   /**
-   * In order of id.
-   *
-   * @generated from field: repeated mon.v1.ReplicaHostSeries hosts = 2;
-   */
-  hosts: ReplicaHostSeries[];
-
-  /**
-   * Instead of `hosts`, if the caller accepts it: series without samples.
+   * Series without samples, in order of host id.
    *
    * @generated from field: mon.v1.ReplicaPackedHosts packed = 3;
    */
@@ -1566,42 +1426,7 @@ export type ListSeriesResponse = Message<"mon.v1.ListSeriesResponse"> & {
  * Use `create(ListSeriesResponseSchema)` to create a new message.
  */
 export const ListSeriesResponseSchema: GenMessage<ListSeriesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 38);
-
-/**
- * Series of one host.
- *
- * @generated from message mon.v1.ReplicaHostSeries
- */
-export type ReplicaHostSeries = Message<"mon.v1.ReplicaHostSeries"> & {
-  /**
-   * The host.
-   *
-   * @generated from field: string host_id = 1;
-   */
-  hostId: string;
-
-  /**
-   * Its series; a column each, without samples in a list of series.
-   *
-   * @generated from field: repeated mon.v1.ReplicaColumn series = 2;
-   */
-  series: ReplicaColumn[];
-
-  /**
-   * In the answer to a selection: its blocks that were reduced.
-   *
-   * @generated from field: repeated mon.v1.ReplicaReducedBlock reduced = 3;
-   */
-  reduced: ReplicaReducedBlock[];
-};
-
-/**
- * Describes the message mon.v1.ReplicaHostSeries.
- * Use `create(ReplicaHostSeriesSchema)` to create a new message.
- */
-export const ReplicaHostSeriesSchema: GenMessage<ReplicaHostSeries> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 39);
+  messageDesc(file_mon_v1_replica, 35);
 
 /**
  * A request for last values.
@@ -1643,7 +1468,7 @@ export type GetLatestRequest = Message<"mon.v1.GetLatestRequest"> & {
  * Use `create(GetLatestRequestSchema)` to create a new message.
  */
 export const GetLatestRequestSchema: GenMessage<GetLatestRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 40);
+  messageDesc(file_mon_v1_replica, 36);
 
 /**
  * Last values.
@@ -1671,7 +1496,7 @@ export type GetLatestResponse = Message<"mon.v1.GetLatestResponse"> & {
  * Use `create(GetLatestResponseSchema)` to create a new message.
  */
 export const GetLatestResponseSchema: GenMessage<GetLatestResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 41);
+  messageDesc(file_mon_v1_replica, 37);
 
 /**
  * Last values of one host: a column of one sample for each series.
@@ -1706,7 +1531,7 @@ export type ReplicaHostLatest = Message<"mon.v1.ReplicaHostLatest"> & {
  * Use `create(ReplicaHostLatestSchema)` to create a new message.
  */
 export const ReplicaHostLatestSchema: GenMessage<ReplicaHostLatest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 42);
+  messageDesc(file_mon_v1_replica, 38);
 
 /**
  * Which hosts to list.
@@ -1755,7 +1580,7 @@ export type ListReplicaHostsRequest = Message<"mon.v1.ListReplicaHostsRequest"> 
  * Use `create(ListReplicaHostsRequestSchema)` to create a new message.
  */
 export const ListReplicaHostsRequestSchema: GenMessage<ListReplicaHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 43);
+  messageDesc(file_mon_v1_replica, 39);
 
 /**
  * Hosts.
@@ -1790,7 +1615,7 @@ export type ListReplicaHostsResponse = Message<"mon.v1.ListReplicaHostsResponse"
  * Use `create(ListReplicaHostsResponseSchema)` to create a new message.
  */
 export const ListReplicaHostsResponseSchema: GenMessage<ListReplicaHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 44);
+  messageDesc(file_mon_v1_replica, 40);
 
 /**
  * Metadata of a host.
@@ -1825,7 +1650,7 @@ export type SetHostMetadataRequest = Message<"mon.v1.SetHostMetadataRequest"> & 
  * Use `create(SetHostMetadataRequestSchema)` to create a new message.
  */
 export const SetHostMetadataRequestSchema: GenMessage<SetHostMetadataRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 45);
+  messageDesc(file_mon_v1_replica, 41);
 
 /**
  * The metadata is stored.
@@ -1846,7 +1671,7 @@ export type SetHostMetadataResponse = Message<"mon.v1.SetHostMetadataResponse"> 
  * Use `create(SetHostMetadataResponseSchema)` to create a new message.
  */
 export const SetHostMetadataResponseSchema: GenMessage<SetHostMetadataResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 46);
+  messageDesc(file_mon_v1_replica, 42);
 
 /**
  * A subscription to reports.
@@ -1874,7 +1699,7 @@ export type WatchReplicasRequest = Message<"mon.v1.WatchReplicasRequest"> & {
  * Use `create(WatchReplicasRequestSchema)` to create a new message.
  */
 export const WatchReplicasRequestSchema: GenMessage<WatchReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 47);
+  messageDesc(file_mon_v1_replica, 43);
 
 /**
  * Reports since the previous message.
@@ -1902,7 +1727,7 @@ export type WatchReplicasResponse = Message<"mon.v1.WatchReplicasResponse"> & {
  * Use `create(WatchReplicasResponseSchema)` to create a new message.
  */
 export const WatchReplicasResponseSchema: GenMessage<WatchReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 48);
+  messageDesc(file_mon_v1_replica, 44);
 
 /**
  * Asks which hosts a broker has of some selections.
@@ -1937,7 +1762,7 @@ export type SurveyReplicasRequest = Message<"mon.v1.SurveyReplicasRequest"> & {
  * Use `create(SurveyReplicasRequestSchema)` to create a new message.
  */
 export const SurveyReplicasRequestSchema: GenMessage<SurveyReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 49);
+  messageDesc(file_mon_v1_replica, 45);
 
 /**
  * The samples that one selector of a query reads.
@@ -1972,7 +1797,7 @@ export type SurveySelection = Message<"mon.v1.SurveySelection"> & {
  * Use `create(SurveySelectionSchema)` to create a new message.
  */
 export const SurveySelectionSchema: GenMessage<SurveySelection> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 50);
+  messageDesc(file_mon_v1_replica, 46);
 
 /**
  * The selected hosts of a broker, with checksums of its copies.
@@ -2014,7 +1839,7 @@ export type SurveyReplicasResponse = Message<"mon.v1.SurveyReplicasResponse"> & 
  * Use `create(SurveyReplicasResponseSchema)` to create a new message.
  */
 export const SurveyReplicasResponseSchema: GenMessage<SurveyReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 51);
+  messageDesc(file_mon_v1_replica, 47);
 
 /**
  * A request for the size of a broker's store.
@@ -2035,7 +1860,7 @@ export type GetStoreSizeRequest = Message<"mon.v1.GetStoreSizeRequest"> & {
  * Use `create(GetStoreSizeRequestSchema)` to create a new message.
  */
 export const GetStoreSizeRequestSchema: GenMessage<GetStoreSizeRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 52);
+  messageDesc(file_mon_v1_replica, 48);
 
 /**
  * The size of a broker's store.
@@ -2056,7 +1881,7 @@ export type GetStoreSizeResponse = Message<"mon.v1.GetStoreSizeResponse"> & {
  * Use `create(GetStoreSizeResponseSchema)` to create a new message.
  */
 export const GetStoreSizeResponseSchema: GenMessage<GetStoreSizeResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 53);
+  messageDesc(file_mon_v1_replica, 49);
 
 /**
  * Asks for the checksums of the next hours in which the broker has partitions that the caller owns.
@@ -2091,7 +1916,7 @@ export type ListHourChecksumsRequest = Message<"mon.v1.ListHourChecksumsRequest"
  * Use `create(ListHourChecksumsRequestSchema)` to create a new message.
  */
 export const ListHourChecksumsRequestSchema: GenMessage<ListHourChecksumsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 54);
+  messageDesc(file_mon_v1_replica, 50);
 
 /**
  * The checksums of up to 24 hours, in order of time. There are none at the end of the range.
@@ -2126,7 +1951,7 @@ export type ListHourChecksumsResponse = Message<"mon.v1.ListHourChecksumsRespons
  * Use `create(ListHourChecksumsResponseSchema)` to create a new message.
  */
 export const ListHourChecksumsResponseSchema: GenMessage<ListHourChecksumsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 55);
+  messageDesc(file_mon_v1_replica, 51);
 
 /**
  * Reads and transfers data between brokers that each have their own store; `FlushService` stores copies. No call deletes
@@ -2137,7 +1962,7 @@ export const ListHourChecksumsResponseSchema: GenMessage<ListHourChecksumsRespon
 export const ReplicaService: GenService<{
   /**
    * The samples of time ranges, each of one host. They are read sequentially, in the order of the requests; the last message of
-   * each has the status.
+   * each has the status. Only brokers of 0.5.0 call it, to check whether they are ready for queries.
    *
    * @generated from rpc mon.v1.ReplicaService.ReadReplicas
    */
