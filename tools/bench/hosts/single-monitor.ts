@@ -35,7 +35,7 @@ export function startSingleMonitor(options: LoneMonitorOptions): HostMonitor {
     propose: async (command) => {
       const data = encodeHostsCommand(command);
       onWrite?.(data.length);
-      fsm.apply([{ index: 1, term: 1, type: "command", data, timestampMs: clock.now() }]);
+      fsm.apply([{ data }]);
     },
   });
   monitor.start();
