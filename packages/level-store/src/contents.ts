@@ -103,7 +103,7 @@ export class Contents {
   readonly #recovered: Recovered;
   readonly #files: JournalFiles;
   readonly #highWater: HighWaterFile;
-  readonly #batches: BatchLog;
+  readonly batches: BatchLog;
   readonly #flusher: Flusher;
   readonly #end = new AbortController();
   readonly #hosts: HostRecords<WriterHost>;
@@ -150,14 +150,14 @@ export class Contents {
       buffers,
       progress: deps.progress,
     };
-    this.#batches = new BatchLog(logDeps, recovered.batches);
+    this.batches = new BatchLog(logDeps, recovered.batches);
     this.journal = new Journal(logDeps, this.#headOf(recovered), recovered.journal);
     this.stored = new StoredHosts({ database, now, noteUnreadable: (reason) => this.noteUnreadable(reason) });
     this.#cache = new HostCache({
       catalogue: this.catalogue,
       hosts: this.#hosts,
       journal: this.journal,
-      batches: this.#batches,
+      batches: this.batches,
       stored: this.stored,
       now,
       hostIdleMs: options.hostIdleMs,
@@ -171,7 +171,7 @@ export class Contents {
     });
     this.merger = new Merger({
       database,
-      batches: this.#batches,
+      batches: this.batches,
       segments: this.segments,
       maker: deps.maker,
       now,
@@ -202,7 +202,7 @@ export class Contents {
       catalogue: this.catalogue,
       hosts: this.#hosts,
       journal: this.journal,
-      batches: this.#batches,
+      batches: this.batches,
       maker: deps.maker,
       files,
       highWater,
@@ -339,7 +339,7 @@ export class Contents {
     try {
       // A killed process may have written records without syncing them. New records must not depend on unsynced ones.
       for (const { file } of generations) await (await file).sync();
-      await this.#batches.append((batch) => {
+      await this.batches.append((batch) => {
         // Releases that know only format 2 refuse format 3, so it is recorded before the first segment is written.
         if (isNew || isOutdated) batch.put(versionKey, encodeVersion({ ...version, format: formatVersion }));
         const undated = this.segments.undated.splice(0);
@@ -364,7 +364,7 @@ export class Contents {
 
   #writeHosts(hostIds: Iterable<string>): Promise<void> {
     const { catalogue, journal } = this;
-    return writeHosts({ catalogue, hosts: this.#hosts, journal, batches: this.#batches }, hostIds);
+    return writeHosts({ catalogue, hosts: this.#hosts, journal, batches: this.batches }, hostIds);
   }
 
   /** Why the last flush failed; undefined if it succeeded. */
@@ -383,7 +383,7 @@ export class Contents {
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
     assertHostId(hostId);
     await this.#cache.use(hostId, () =>
-      this.#batches.append((batch) => {
+      this.batches.append((batch) => {
         const nowMs = this.#deps.now();
         const host = this.catalogue.ensureHost(hostId);
         hostOf(this.#hosts, hostId).change(nowMs);
@@ -442,7 +442,7 @@ export class Contents {
       cache: this.#cache,
       database: this.database,
       head: journal.head,
-      batches: this.#batches,
+      batches: this.batches,
       chunkFilter: this.merger.chunkFilter,
       now: this.#deps.now,
     };
@@ -478,7 +478,7 @@ export class Contents {
       return list.timestampsMs.length;
     };
     if (inMemory() > 0) await this.#flushGenerations(() => true);
-    const deps = { ...reading, database, batches: this.#batches, now: this.#deps.now };
+    const deps = { ...reading, database, batches: this.batches, now: this.#deps.now };
     const fromChunks = (): Promise<RemovalResult> =>
       this.#exclusively(() => removeFromChunks(deps, partition, names));
     return await this.merger.remove(partition, async (segments, hide) => {
@@ -532,9 +532,9 @@ export class Contents {
     await this.merger.idle();
     await this.#maintenance;
     this.journal.end();
-    this.#batches.end();
+    this.batches.end();
     await this.journal.idle();
-    await this.#batches.idle();
+    await this.batches.idle();
     await this.#highWater.close();
     await Promise.allSettled(this.journal.head.generations.map(({ file }) => file));
     await this.#files.close();

@@ -1,8 +1,10 @@
 /**
- * Lets a store keep its samples in chunks, as a directory of format 2 does until it is converted. Each flush then stages its samples
- * as a hand-over does, and only a delete converts them.
+ * Lets a store keep its samples in chunks, as a directory of format 2 does until it is converted. Each flush then writes
+ * chunks, and only a delete converts them.
  */
-import { encodeChunk, type Partition, type SeriesColumn } from "@mon/store";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Partition, SeriesColumn } from "@mon/store";
+import { chunkRecords } from "../src/chunks/chunk-records.ts";
 import { Contents } from "../src/contents.ts";
 import { type ClosedGeneration, closedOf, hostsOfGeneration } from "../src/head/closed-generation.ts";
 import { PartNumbers, seriesOf } from "../src/segments/series-parts.ts";
@@ -20,14 +22,21 @@ Contents.load = async (deps) => {
   const [flush, wake, pack] = [merger.flush.bind(merger), merger.wake.bind(merger), merger.pack.bind(merger)];
   merger.wake = () => void (isKeeping() || wake());
   merger.pack = async (beforeMs) =>
-    isKeeping() ? { blocks: 0, bytesBefore: 0, bytesAfter: 0 } : pack(beforeMs);
+    isKeeping() ? nextTurn({ blocks: 0, bytesBefore: 0, bytesAfter: 0 }) : pack(beforeMs);
   merger.flush = async (generation) => {
     if (!isKeeping()) return flush(generation);
-    for (const [partition, columns] of columnsOf((await closedOf(generation)).closed)) {
-      const { idHigh, idLow, joined: bytes } = encodeChunk(columns, { effort: "fast" });
-      const timestampMs = partition.blockStartMs;
-      await contents.importChunks(partition, [{ kind: "chunk", timestampMs, idHigh, idLow, bytes }]);
-    }
+    const all = [...columnsOf((await closedOf(generation)).closed)];
+    for (const [partition] of all) merger.chunkFilter.add(partition);
+    await merger.import(() =>
+      contents.batches.append((batch) => {
+        for (const [partition, columns] of all) {
+          for (const [key, value] of chunkRecords(partition, columns, deps.now()))
+            batch.putSealed(key, value);
+          for (const { timestampsMs } of columns)
+            batch.touch({ minMs: timestampsMs[0]!, maxMs: timestampsMs.at(-1)! });
+        }
+      }),
+    );
   };
   return contents;
 };
