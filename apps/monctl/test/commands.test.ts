@@ -97,7 +97,7 @@ describe("status", () => {
   });
 
   it.each([
-    [{ directoryFormat: 2 }, /^store +format +2, until all brokers are upgraded$/m],
+    [{ directoryFormat: 3, count: 4 }, /^store +segments +4, of which 0 wait for a merge$/m],
     [
       { directoryFormat: 3, isConverting: true, chunkBytes: 2_048n, convertedBytes: 1_024n },
       /^store +converting +1 KiB of chunks done, 2 KiB left$/m,

@@ -198,8 +198,7 @@ function diskText({ sizeBytes, freeBytes, usedBytes = sizeBytes - freeBytes }: G
 }
 
 function segmentRows(segments: SegmentStatus): string[][] {
-  const { directoryFormat, mergeBacklog, isConverting, chunkBytes, convertedBytes } = segments;
-  if (directoryFormat < 3) return [["store", "format", `${directoryFormat}, until all brokers are upgraded`]];
+  const { mergeBacklog, isConverting, chunkBytes, convertedBytes } = segments;
   const progress = `${bytes(convertedBytes)} of chunks done, ${bytes(chunkBytes)} left`;
   return [
     ["store", "segments", `${segments.count}, of which ${mergeBacklog} wait for a merge`],
