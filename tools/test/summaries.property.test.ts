@@ -1,8 +1,9 @@
 /** Compares PromQL on the embedded store's summaries with PromQL on raw samples, for one store and for copies on three brokers. */
+
+import { steadyClock as clock } from "@mon/base/node";
 import { ChunkMaker, LevelStore } from "@mon/level-store";
 import { hostLabels, type QueryRange, queryRange, type SeriesSource, type SeriesValues } from "@mon/promql";
 import { ReplicaServer, RingView, UnionReader } from "@mon/replication";
-import { steadyClock as clock } from "@mon/runtime";
 import {
   blockStart,
   type Fragment,

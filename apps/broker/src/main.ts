@@ -5,20 +5,14 @@ import { checkAlertRouting } from "@mon/alert-node";
 import { isNewerVersion } from "@mon/base";
 import { formatHostAndPort } from "@mon/base/address";
 import { restrictDirectory } from "@mon/base/internal";
+import { systemClock } from "@mon/base/node";
 import { originOf } from "@mon/cluster";
 import { ClusterStartError, configuredRing, IdentityFile, readPeerTls } from "@mon/cluster-node";
 import { type BrokerConfig, ConfigError, printConfig } from "@mon/config";
 import { LocalConfig } from "@mon/config-node";
 import { RaftError } from "@mon/raft/storage";
 import { AuditLog } from "@mon/rpc";
-import {
-  auditLogger,
-  createLogger,
-  type Logger,
-  memoryLimitBytes,
-  setLogLevel,
-  systemClock,
-} from "@mon/runtime";
+import { auditLogger, createLogger, type Logger, memoryLimitBytes, setLogLevel } from "@mon/runtime";
 import { loadPromql, Page } from "@mon/server";
 import { OwnAgent } from "@mon/server/internal";
 import { newestChunkVersion, StoreError } from "@mon/store";

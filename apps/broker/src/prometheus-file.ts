@@ -1,5 +1,6 @@
 import type { AlertmanagerEndpoint, PrometheusSettings } from "@mon/alert-node";
 import { isInvalidDocument } from "@mon/base/internal-errors";
+import { systemClock } from "@mon/base/node";
 import { type AlertsConfig, ConfigError } from "@mon/config";
 import { createTargetSource } from "@mon/hostmgr-node/targets";
 import {
@@ -11,7 +12,7 @@ import {
   relabel,
   SourceSet,
 } from "@mon/prometheus-config";
-import { type Logger, systemClock } from "@mon/runtime";
+import type { Logger } from "@mon/runtime";
 
 /** The dependencies of a {@link PrometheusFile}. */
 export interface PrometheusFileDeps {

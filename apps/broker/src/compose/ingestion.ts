@@ -1,9 +1,9 @@
+import { steadyClock } from "@mon/base/node";
 import { membersWithout } from "@mon/cluster";
 import { safeDefaultsSince } from "@mon/cluster/internal";
 import type { HostNode } from "@mon/host-watch";
 import { ByteBudget, Intake, type IntakeRules } from "@mon/intake";
 import { HaNode } from "@mon/prometheus/internal-ha";
-import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
 import { FailedWrites, LoadShedder, RejectionFile } from "@mon/server/internal";
 import { electionsPart, labelChangePart } from "@mon/shared-state/internal";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { replaceFile } from "@mon/base/internal";
-import { type Logger, makeDirectory, writeDurably } from "@mon/runtime";
+import { makeDirectory, replaceFile } from "@mon/base/internal";
+import { type Logger, writeDurably } from "@mon/runtime";
 import type { HostLister } from "@mon/store";
 import * as z from "zod";
 import type { ClockCheck, KnownTime } from "./clock-check.ts";

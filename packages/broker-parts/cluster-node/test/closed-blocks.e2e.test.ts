@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { createClient, createRouterTransport } from "@connectrpc/connect";
+import { steadyClock as clock } from "@mon/base/node";
 import { LevelStore } from "@mon/level-store";
 import { ReplicaService } from "@mon/proto";
 import { type ReadPeer, ReplicaServer, RingView, UnionReader } from "@mon/replication";
-import { steadyClock as clock } from "@mon/runtime";
 import {
   blockMs,
   blockStart,

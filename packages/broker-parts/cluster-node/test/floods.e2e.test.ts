@@ -1,9 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
+import { systemClock } from "@mon/base/node";
 import { ByteBudget, defaultBatcherOptions, Intake } from "@mon/intake";
 import { ReportSchema } from "@mon/proto";
 import { WatchHub } from "@mon/rpc";
-import { systemClock } from "@mon/runtime";
 import { type Fragment, MemoryStore } from "@mon/store";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type Flooded, flood } from "../../../../tools/harness/flood.ts";

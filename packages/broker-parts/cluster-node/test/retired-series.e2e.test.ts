@@ -1,6 +1,7 @@
 /** The simulation of the cluster has stores in memory. This test replicates between embedded stores whose series retire at once. */
 import { join } from "node:path";
 import { TokenBucket } from "@mon/base";
+import { steadyClock as clock } from "@mon/base/node";
 import { LevelStore } from "@mon/level-store";
 import {
   CatalogueServer,
@@ -12,7 +13,6 @@ import {
   UnionCatalogue,
   UnionReader,
 } from "@mon/replication";
-import { steadyClock as clock } from "@mon/runtime";
 import {
   blockMs,
   fragmentFromSamples,

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
+import { systemClock } from "@mon/base/node";
 import { emptyClusterState, type RingState, ringOf } from "@mon/cluster";
 import { ByteBudget, Intake, type Outcome } from "@mon/intake";
 import { Kind, ReportSchema } from "@mon/proto";
-import { systemClock } from "@mon/runtime";
 import { blockStart, type Fragment, fragmentFromSamples, MemoryStore, type WriteFate } from "@mon/store";
 import { expect, it, vi } from "vitest";
 import { flood } from "../../../../tools/harness/flood.ts";

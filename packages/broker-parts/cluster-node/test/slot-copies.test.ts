@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
 import { createClient, createRouterTransport } from "@connectrpc/connect";
+import { steadyClock as clock } from "@mon/base/node";
 import { BatchReader, ByteBudget, defaultRules } from "@mon/intake";
 import { LevelStore } from "@mon/level-store";
 import { FlushService, type WriteReplicasRequest, WriteReplicasRequestSchema } from "@mon/proto";
 import { ReplicaServer, RingView } from "@mon/replication";
-import { steadyClock as clock } from "@mon/runtime";
 import { type Fragment, MemoryStore, type MetricStore, seriesKey } from "@mon/store";
 import { SeriesDictionary } from "@mon/store/driver";
 import { type ColumnFragment, lastRowOf, slotsOf, withColumns, writeFragments } from "@mon/store/internal";

@@ -1,4 +1,4 @@
-import { systemClock } from "@mon/runtime";
+import { systemClock } from "@mon/base/node";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { HostRequestError } from "../src/host-request-error.ts";
 import { ScanSchedule } from "../src/scan-schedule.ts";

@@ -3,12 +3,13 @@ import { type ClientHttp2Stream, createServer, type Http2Server } from "node:htt
 import type { AddressInfo } from "node:net";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
+import { systemClock } from "@mon/base/node";
 import { ByteBudget, Intake, type Outcome } from "@mon/intake";
 import { MonitorService, type ReportResponse, ReportResponseSchema } from "@mon/proto";
 import { ReportBatchSchema } from "@mon/proto/wire";
 import { MessageBuffers, MessageProgress } from "@mon/rpc";
 import { GrpcFrames } from "@mon/rpc/grpc";
-import { type Logger, systemClock } from "@mon/runtime";
+import type { Logger } from "@mon/runtime";
 import { MemoryStore } from "@mon/store";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { answerOf, envelope, RawConnection } from "../../../../tools/harness/raw-call.ts";

@@ -1,9 +1,10 @@
 import { once } from "node:events";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
+import { systemClock } from "@mon/base/node";
 import { Intake } from "@mon/intake";
 import { Health, HealthCheckResponse_ServingStatus as ServingStatus } from "@mon/proto/grpc";
-import { createLogger, systemClock } from "@mon/runtime";
+import { createLogger } from "@mon/runtime";
 import { MemoryStore } from "@mon/store";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { envelope, RawConnection } from "../../../../tools/harness/raw-call.ts";

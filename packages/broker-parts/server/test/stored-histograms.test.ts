@@ -1,3 +1,4 @@
+import { systemClock } from "@mon/base/node";
 import { Intake, type IntakeDeps, type IntakeRules } from "@mon/intake";
 import { parseSelector, type SelectRequest } from "@mon/promql";
 import {
@@ -9,7 +10,6 @@ import {
 import { splitIntoParts } from "@mon/promql/internal-parts";
 import { type QueryView, StoreSource } from "@mon/query";
 import { SeriesSelection, storedSeriesOf } from "@mon/query-node/internal-engine";
-import { systemClock } from "@mon/runtime";
 import { MemoryStore, selectSamples } from "@mon/store";
 import { isInSubset, SamplePicker } from "@mon/store/driver";
 import fc from "fast-check";

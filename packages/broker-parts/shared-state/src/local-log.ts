@@ -1,9 +1,9 @@
 import { appendFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { replaceFile } from "@mon/base/internal";
+import { makeDirectory, replaceFile } from "@mon/base/internal";
 import type { BrokerConfig } from "@mon/config";
-import { makeDirectory, writeDurably } from "@mon/runtime";
+import { writeDurably } from "@mon/runtime";
 import type { OpenPart, SharedLog } from "./part.ts";
 import { emptyState, type PartOf, readPartFile, setAside } from "./part-file.ts";
 

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { makeDirectory } from "@mon/base/internal";
 import type { MigrationJournal, MigrationRecord } from "@mon/migration";
-import { makeDirectory, syncDirectoryOf, writeDurably } from "@mon/runtime";
+import { syncDirectoryOf, writeDurably } from "@mon/runtime";
 import { StoreError } from "@mon/store";
 import * as z from "zod";
 

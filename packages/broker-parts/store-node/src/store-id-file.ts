@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { makeDirectory } from "@mon/base/internal";
 import type { LastWrites } from "@mon/redis-store";
-import { type Logger, makeDirectory, writeDurably } from "@mon/runtime";
+import { type Logger, writeDurably } from "@mon/runtime";
 import * as z from "zod";
 
 const noted = z.object({

@@ -1,10 +1,10 @@
 import { copyFile, mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Code, ConnectError, createClient, createRouterTransport } from "@connectrpc/connect";
+import { systemClock } from "@mon/base/node";
 import type { Member } from "@mon/cluster";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import { AdminService } from "@mon/proto";
-import { systemClock } from "@mon/runtime";
 import { fragmentFromSamples } from "@mon/store";
 import { createStore, Migrations, StoreNode } from "@mon/store-node";
 import { pino } from "pino";

@@ -1,9 +1,10 @@
 import { relative } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { systemClock } from "@mon/base/node";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import { Intake } from "@mon/intake";
-import { createLogger, type Logger, systemClock } from "@mon/runtime";
-import { fragmentFromSamples, Kind, MemoryStore, type CompleteStore, StoreError } from "@mon/store";
+import { createLogger, type Logger } from "@mon/runtime";
+import { type CompleteStore, fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { type CreatedStore, createStore } from "../src/create-store.ts";

@@ -1,9 +1,8 @@
 /**
- * What a long-running process needs: clocks, recurring work, durable files, logs, metrics.
+ * What a long-running process needs: recurring work, durable files, logs, metrics.
  *
  * @packageDocumentation
  */
-export { steadyClock, systemClock } from "@mon/base/node";
 export {
   addCounter,
   addCounters,
@@ -15,7 +14,7 @@ export {
 } from "./instruments.ts";
 export { lengthOfTime } from "./length-of-time.ts";
 export { auditLogger, createLogger, type Logger, setLogLevel } from "./logger.ts";
-export { makeDataDirectory, makeDirectory } from "./make-directory.ts";
+export { makeDataDirectory } from "./make-directory.ts";
 export { memoryLimitBytes, privateMemoryBytes } from "./memory-limit.ts";
 export { assertUsable, readNamed, readPem } from "./named-file.ts";
 export { pause } from "./pause.ts";

@@ -3,8 +3,6 @@ import { resolve } from "node:path";
 import { makeDirectory } from "@mon/base/internal";
 import { StoreError } from "@mon/store";
 
-export { makeDirectory };
-
 /** Creates a broker's data directory. @throws {StoreError} STORE_UNUSABLE if it cannot be created or is not writable */
 export function makeDataDirectory(dataDir: string): void {
   const path = resolve(dataDir);

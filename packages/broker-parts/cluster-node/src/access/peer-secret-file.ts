@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { makeDirectory, writeDurably } from "@mon/runtime";
+import { makeDirectory } from "@mon/base/internal";
+import { writeDurably } from "@mon/runtime";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 
 /** Returns the saved peer secret. A damaged file counts as none, because the cluster's log has the secret too. */

@@ -1,4 +1,5 @@
 import { InvalidInputError } from "@mon/base/internal-errors";
+import { systemClock } from "@mon/base/node";
 import {
   assertAgreedVersion,
   type ClusterCommand,
@@ -12,7 +13,7 @@ import { oldestCommandVersion } from "@mon/cluster/internal";
 import { type CallOptions, type FSM, RaftError, RaftNode, RaftSupervisor, type Status } from "@mon/raft";
 import { ConnectTransport } from "@mon/raft-connect";
 import { LevelStorage } from "@mon/raft-level";
-import { type Logger, systemClock } from "@mon/runtime";
+import type { Logger } from "@mon/runtime";
 import type { AnyPart, PartOutcome, ReplicatedPart, SharedLog } from "@mon/shared-state/internal";
 import { type ClusterIdentity, raftDirectory } from "../joining/identity-file.ts";
 import type { CallHeaders } from "../peers/peer-session.ts";

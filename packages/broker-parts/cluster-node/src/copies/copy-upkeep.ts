@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn, setTimeout as rest } from "node:timers/promises";
 import { TokenBucket } from "@mon/base";
+import { steadyClock } from "@mon/base/node";
 import {
   Copier,
   HandOver,
@@ -13,7 +14,7 @@ import {
   UnderReplicated,
 } from "@mon/replication";
 import { type ClusterLosses, cursorAt, type ForeignPartitions, LossAudit } from "@mon/replication/internal";
-import { type Logger, Recurring, steadyClock } from "@mon/runtime";
+import { type Logger, Recurring } from "@mon/runtime";
 import { blockMs, type Fragment, type Partition } from "@mon/store";
 import type { ClusterRings } from "./cluster-rings.ts";
 import { PairWatch } from "./pair-watch.ts";

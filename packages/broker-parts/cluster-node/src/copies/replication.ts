@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { nextQueryTurn } from "@mon/base/internal";
+import { steadyClock } from "@mon/base/node";
 import { type ClusterState, originOf } from "@mon/cluster";
 import { type ByteBudget, type IntakeRoutes, storedOf } from "@mon/intake";
 import { type CopyProgressSchema, ReplicaService } from "@mon/proto";
@@ -31,7 +32,7 @@ import {
   skippedHolders,
 } from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
-import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
+import { type Logger, pause, Recurring } from "@mon/runtime";
 import {
   blockMs,
   type CompleteStore,

@@ -1,9 +1,10 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { makeDirectory } from "@mon/base/internal";
 import { type ClusterState, originOf } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import { makeDirectory, writeDurably } from "@mon/runtime";
+import { writeDurably } from "@mon/runtime";
 import * as z from "zod";
 import { ClusterStartError } from "./cluster-start-error.ts";
 import { type PeerAddresses, readPeersFile, writePeersFile } from "./peers-file.ts";

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
+import { makeDirectory } from "@mon/base/internal";
 import { recoveredState } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import { newestOf } from "@mon/config/versions";
@@ -8,7 +9,6 @@ import { emptyConfState, type LogPosition } from "@mon/raft";
 import { LevelStorage } from "@mon/raft-level";
 import { Placement } from "@mon/replication";
 import { absentSinceMs, lossOfMembers } from "@mon/replication/internal";
-import { makeDirectory } from "@mon/runtime";
 import { alertsPart, boardsPart, configPart, hostsPart } from "@mon/shared-state/internal";
 import { allTime, type Loss } from "@mon/store";
 import { lossWithoutCopies } from "@mon/store/internal";

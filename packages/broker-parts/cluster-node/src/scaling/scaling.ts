@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { systemClock } from "@mon/base/node";
 import { type BrokerConfig, scalingOptionsOf } from "@mon/config";
 import {
   type BrokerProvider,
@@ -8,7 +9,7 @@ import {
   type ScalingFsm,
   type ScalingMembers,
 } from "@mon/hostmgr/scaling";
-import { type Logger, systemClock } from "@mon/runtime";
+import type { Logger } from "@mon/runtime";
 import { scalingPart } from "@mon/shared-state/internal";
 import type { AgreedPart } from "../agreement/agreed-log.ts";
 import type { ClusterMember } from "../cluster-member.ts";

@@ -1,7 +1,8 @@
 import { constants } from "node:fs";
 import { type FileHandle, open, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
-import { addGauges, type Logger, makeDirectory, Recurring } from "@mon/runtime";
+import { makeDirectory } from "@mon/base/internal";
+import { addGauges, type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { AvailabilityRecord, type RecordedMinute } from "./availability-record.ts";
 

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { makeDirectory } from "@mon/base/internal";
 import type { BrokerConfig } from "@mon/config";
-import { makeDirectory, writeDurably } from "@mon/runtime";
+import { writeDurably } from "@mon/runtime";
 import { type Loss, MemoryStore } from "@mon/store";
 import { LossLedger } from "@mon/store/internal";
 
