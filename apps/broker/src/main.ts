@@ -15,7 +15,7 @@ import { AuditLog } from "@mon/rpc";
 import { auditLogger, createLogger, type Logger, memoryLimitBytes, setLogLevel } from "@mon/runtime";
 import { loadPromql, Page } from "@mon/server";
 import { OwnAgent } from "@mon/server/internal";
-import { newestChunkVersion, StoreError } from "@mon/store";
+import { StoreError } from "@mon/store";
 import { type CreatedStore, createStore, Migrations } from "@mon/store-node";
 import {
   checkRedis,
@@ -128,11 +128,7 @@ async function main(): Promise<void> {
       configuredRing: configuredRing(local.own),
     });
   const storeDeps = { now: systemClock.now, logger, cluster: () => originOf(cluster?.clusterId ?? "") };
-  const create = (other: BrokerConfig): CreatedStore =>
-    createStore(other, {
-      ...storeDeps,
-      chunkVersion: () => newestChunkVersion,
-    });
+  const create = (other: BrokerConfig): CreatedStore => createStore(other, storeDeps);
   const found = Migrations.of({ config, create, clock: systemClock, logger });
   // Cluster members cannot migrate their store, because all of them would have to switch together.
   const migrations = cluster === undefined ? found : undefined;

@@ -117,7 +117,10 @@ class Brokers implements AsyncDisposable {
       silentMsOf: (other) => (isRunning(other) ? 0 : node.peers.silentMsOf(other)),
       forward: (other, fragments) => node.peers.forward(other, fragments),
     };
-    const store = { write: (fragments: readonly Fragment[]) => this.store.write(nodeId, fragments) };
+    const store = {
+      writesColumns: false,
+      write: (fragments: readonly Fragment[]) => this.store.write(nodeId, fragments),
+    };
     const router = new Router({
       cluster,
       store,

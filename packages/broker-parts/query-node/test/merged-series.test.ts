@@ -8,7 +8,6 @@ import {
   MemoryStore,
   noInstance,
   ruleHostPrefix,
-  selectSamples,
 } from "@mon/store";
 import fc from "fast-check";
 import { assert, beforeAll, describe, expect, it, vi } from "vitest";
@@ -142,7 +141,7 @@ describe("series with equal labels", () => {
       ...view,
       async *select(selector) {
         yield { hostId: "0", runs, missing: [] };
-        yield* selectSamples(view, selector);
+        yield* view.select(selector);
       },
     };
   }
@@ -153,7 +152,7 @@ describe("series with equal labels", () => {
       ...view,
       async *select(selector) {
         const hosts: HostRuns[] = [];
-        for await (const host of selectSamples(view, selector))
+        for await (const host of view.select(selector))
           hosts.push({ ...host, runs: host.runs.map((run) => ({ ...run, values: run.values.slice() })) });
         const targets = hosts.flatMap(({ hostId, runs }) =>
           runs.map(({ series }) => ({ hostId, labels: series.labels })),
@@ -248,7 +247,7 @@ describe("series with equal labels", () => {
     const view = await viewOf(["a", "b"].map((hostId) => ({ hostId, instance: "pod", atMs: 1, value: 1 })));
     const withoutIndex: QueryView = {
       ...view,
-      select: (selector) => selectSamples(view, selector),
+      select: (selector) => view.select(selector),
       series: () => assert.fail(),
     };
     expect(await withoutFiller(sourceOf(withoutIndex).select(everything))).toHaveLength(1);
@@ -290,7 +289,7 @@ describe("series with equal labels", () => {
         { hostId: "a", instance: "pod:80", atMs: 1, value: 1 },
         { hostId: "b", instance: "", atMs: 1, value: 1 },
       ]);
-      const select = vi.fn<NonNullable<QueryView["select"]>>((selector) => selectSamples(view, selector));
+      const select = vi.fn<NonNullable<QueryView["select"]>>((selector) => view.select(selector));
       const request = { ...everything, matchers: [{ label: "instance", type, value }] };
       const found = await withoutFiller(sourceOf({ ...view, select }).select(request));
       expect(found.map(({ labels }) => labels.get("instance"))).toEqual(instances);
@@ -328,7 +327,7 @@ describe("series with equal labels", () => {
           values: Float64Array.of(1, 1),
           skipped: Float64Array.of(0, 1),
         };
-        for await (const host of selectSamples(view, selector))
+        for await (const host of view.select(selector))
           yield selector.reduction ? { ...host, runs: host.runs.map((run) => ({ ...run, ...ends })) } : host;
       },
     };

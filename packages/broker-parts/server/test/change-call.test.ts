@@ -5,7 +5,7 @@ import { ChangeKind, FindChangesRequestSchema, FindChangesResponseSchema } from 
 import { type QueryView, StoreSource } from "@mon/query";
 import { openSeries } from "@mon/query-node";
 import { ConcurrencyLimiter } from "@mon/rpc";
-import { fragmentFromSamples, Kind, MemoryStore, type Sample, selectSamples } from "@mon/store";
+import { fragmentFromSamples, Kind, MemoryStore, type Sample } from "@mon/store";
 import { assert, beforeAll, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { type ChangeDeps, findChanges } from "../src/changes/change-call.ts";
@@ -147,7 +147,7 @@ describe("FindChanges", { timeout: 60_000 }, () => {
       // The first series makes the selection too large to be merged in memory.
       async *select(selector) {
         yield { hostId: "0", runs: [{ series, timestampsMs: numbers, values: numbers }], missing: [] };
-        yield* selectSamples(source.view(), selector);
+        yield* source.view().select(selector);
       },
     };
     expect((await ask({}, { source: { view: () => view } })).seriesExamined).toBe(seriesCount + 1);

@@ -3,7 +3,7 @@ import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { PlainRedisStore, RedisStore, ServersStatus } from "@mon/redis-store";
 import type { Logger } from "@mon/runtime";
-import { type ChunkVersion, type Partition, StoreError } from "@mon/store";
+import { newestChunkVersion, type Partition, StoreError } from "@mon/store";
 import { Cleaning, type CleaningCounters } from "./cleaning.ts";
 import { GracePeriod } from "./grace/grace-period.ts";
 import { hostBytesMax, rememberedHostsMax } from "./host-memory.ts";
@@ -22,10 +22,6 @@ export interface RedisPartDeps {
   readonly logger: Logger;
   /** Returns the id of the broker's cluster, or "" while it has none. */
   readonly cluster: () => string;
-  /** Returns the newest chunk version that every broker which may read the chunks supports. Default 1. */
-  readonly chunkVersion?: () => ChunkVersion;
-  /** Whether all members of the cluster read segments; by default they do. */
-  readonly allowsSegments?: () => boolean;
 }
 
 /** What a Redis store learns from the broker that uses it. */
@@ -56,7 +52,7 @@ export class RedisPart {
 
   /** @throws {ConfigError} that names the key whose file cannot be used */
   constructor(config: BrokerConfig, deps: RedisPartDeps) {
-    const { now, logger, cluster, chunkVersion = () => 1, allowsSegments = () => true } = deps;
+    const { now, logger, cluster } = deps;
     const { redis } = config.store;
     const servers = redisServersOptions(redis);
     const { prefix, bucketMs, copies } = redis;
@@ -97,10 +93,9 @@ export class RedisPart {
           now,
           logger,
           cluster,
-          chunkVersion,
+          chunkVersion: () => newestChunkVersion,
           owns,
           options,
-          allowsSegments,
           expiry: () => retention.expiry,
           queue: { ttlMs: () => this.retention.queueMs },
           onEmptied: changed,
