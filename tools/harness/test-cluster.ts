@@ -69,6 +69,7 @@ export class TestCluster implements AsyncDisposable {
       version: options.version ?? "0.1.0",
       ...(options.parts !== undefined && { parts: options.parts }),
       tls,
+      configuredRing: { shardBucketMs: config.cluster.shardBucketMs },
       logger: silent,
       audit: { refused: (entry) => void this.refused.push(entry) },
       storeClockProblem: () => undefined,

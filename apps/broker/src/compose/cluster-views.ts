@@ -7,7 +7,6 @@ import type { ConfigNode } from "@mon/config-node";
 import type { HostNode } from "@mon/host-watch";
 import { AlertPeerService, ConfigPeerService, HostPeerService, ScanPeerService } from "@mon/proto";
 import type { clusterFactsOf } from "@mon/server";
-import { hostsPart } from "@mon/shared-state/internal";
 import type { LossNode } from "@mon/store-node/internal";
 
 /** The type of a service's dependency `cluster`. */
@@ -48,7 +47,7 @@ export function clusterForAlerts(cluster: ClusterMember): AlertCluster {
 }
 
 export function clusterForHosts(cluster: ClusterMember): ClusterOf<typeof HostNode> {
-  const { consensus, peers } = cluster;
+  const { peers } = cluster;
   return {
     get state() {
       return cluster.state;
@@ -59,10 +58,6 @@ export function clusterForHosts(cluster: ClusterMember): ClusterOf<typeof HostNo
     get peerPort() {
       return cluster.peerPort;
     },
-    get hosts() {
-      return consensus.part(hostsPart).machine;
-    },
-    proposeHosts: (command, options) => consensus.part(hostsPart).propose(command, options),
     hostPeerOf: (id) => peers.peer(id).client(HostPeerService),
     scanPeerOf: (id) => peers.peer(id).client(ScanPeerService),
   };

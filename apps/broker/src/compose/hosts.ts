@@ -45,7 +45,7 @@ export function composeHosts(context: Context, { time, health, storage, ingestio
     draining: health.lifecycle.draining,
     logger,
     log: context.log.open(hostsPart),
-    file: fileOf(hostsPart.file.name),
+    rhythmFile: fileOf("host-rhythms.json"),
     intake: () => ingestion.intake,
   });
   const targets = new TargetNode({ cluster: cluster?.peers, groups: scrapeGroups.table, monotonicNow });

@@ -48,34 +48,31 @@ export interface AlertNodeDeps
   readonly cluster: AlertCluster | undefined;
   /** Has the silences, the acknowledgements and the applied rules. */
   readonly log: SharedLog;
-  /** Where the broker keeps the log of what receivers were told. Default: only in memory. */
-  readonly notificationsFile?: string | undefined;
-  /** Where the broker keeps the alerts that other programs have posted. Default: only in memory. */
-  readonly postedFile?: string | undefined;
-  /** Whether the broker has run on its data directory before, so that alerts may be firing when it starts. Default: false. */
-  readonly isRestart?: boolean;
-  /** Rules are held while no samples can be stored, and for a time afterwards. Default: they are never held. */
-  readonly writes?: WriteAvailability;
-  /** Whether so many members are absent that query results are partial. Held rules cannot find that out. Default: never. */
-  readonly lacksHolders?: () => boolean;
+  /** Where the broker keeps the log of what receivers were told; undefined to keep it in memory. */
+  readonly notificationsFile: string | undefined;
+  /** Where the broker keeps the alerts that other programs have posted; undefined to keep them in memory. */
+  readonly postedFile: string | undefined;
+  /** Whether the broker has run on its data directory before, so that alerts may be firing when it starts. */
+  readonly isRestart: boolean;
+  /** Rules are held while no samples can be stored, and for a time afterwards. */
+  readonly writes: WriteAvailability;
+  /** Whether so many members are absent that query results are partial. Held rules cannot find that out. */
+  readonly lacksHolders: () => boolean;
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   /** The health of all hosts that the cluster watches. */
   readonly hostStates: HostStates;
-  /** The ids of the hosts whose failed scrapes raise no alert. Default: none. */
-  readonly mutedHosts?: () => Iterable<string>;
+  /** The ids of the hosts whose failed scrapes raise no alert. */
+  readonly mutedHosts: () => Iterable<string>;
   /** The hosts that no agent has scraped lately. The alerts that depend on them do not resolve. */
   readonly scrapeGaps?: ScrapeGaps | undefined;
   /** Whether a backup is being restored into the cluster. Its alerts then arrive before their rules. */
-  readonly isRestoring?: (() => Promise<boolean>) | undefined;
+  readonly isRestoring: () => Promise<boolean>;
   /** The clock offsets and dropped reports of the hosts that send their heartbeats to this broker. */
   readonly senders: Senders;
-  /**
-   * The query limits, which also apply to history reads and replays. Default: those of `config`, without a concurrency
-   * limit.
-   */
-  readonly queryLimits?: QueryLimits;
-  /** The address of this broker's page, for links while `alerts.externalUrl` is not set. Default: none. */
-  readonly pageUrl?: () => string | undefined;
+  /** The query limits, which also apply to history reads and replays. */
+  readonly queryLimits: QueryLimits;
+  /** The address of this broker's page, for links while `alerts.externalUrl` is not set. */
+  readonly pageUrl: () => string | undefined;
   readonly clock: Clock;
   /** Aborted when the broker begins to stop. */
   readonly draining: AbortSignal;
@@ -135,7 +132,7 @@ export class AlertNode {
     this.#agreement = agreement;
     const reads = {
       series: deps.series,
-      limits: deps.queryLimits ?? deps.config.query,
+      limits: deps.queryLimits,
       draining: deps.draining,
     };
     this.backups = backupsOf(agreement, now, async (saved) => {
@@ -311,7 +308,7 @@ export class AlertNode {
   #effectiveConfig(): AlertSettings {
     return {
       ...withPrometheus(this.#config, this.#prometheus),
-      externalUrl: this.#config.externalUrl ?? this.#deps.pageUrl?.(),
+      externalUrl: this.#config.externalUrl ?? this.#deps.pageUrl(),
     };
   }
 
@@ -353,7 +350,7 @@ export class AlertNode {
 
   async #load(): Promise<void> {
     const { config, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
-    const { mutedHosts = () => [] } = this.#deps;
+    const { mutedHosts } = this.#deps;
     const { nodeId, query } = config;
     // The query engine is loaded in a separate step, so that requests are served between the two imports.
     await import("@mon/promql");

@@ -56,7 +56,7 @@ export interface RuleGroupsDeps {
   /** The hosts that no agent has scraped lately. The alerts that depend on them do not resolve. */
   readonly scrapeGaps?: ScrapeGaps | undefined;
   /** Whether a backup is being restored into the cluster. Its alerts then arrive before their rules. */
-  readonly isRestoring?: (() => Promise<boolean>) | undefined;
+  readonly isRestoring: () => Promise<boolean>;
   /** Called when alerts may have changed. */
   readonly changed: () => void;
   readonly clock: Clock;
@@ -297,7 +297,7 @@ export class RuleGroups {
     const isDue = this.#collectedAtMs === undefined || atMs - this.#collectedAtMs >= idleMs;
     if (!isDue || coordinator.holdReason() !== undefined || !coordinator.isOwn(removedKey) || !hasAllRules())
       return;
-    if (await this.#deps.isRestoring?.()) return;
+    if (await this.#deps.isRestoring()) return;
     this.#firstCollectedAtMs ??= atMs;
     const backMs = searchBackMs(atMs, this.#firstCollectedAtMs, this.#collectedAtMs);
     await this.#removed.collect({ afterMs: atMs - idleMs - backMs, untilMs: atMs - idleMs }, atMs);

@@ -19,10 +19,9 @@ export interface StoredRuleStoreDeps {
     | undefined;
   /** Stores reports without filtering out NaN or infinite values. */
   readonly submit: (reports: readonly PlainReport[]) => Promise<Outcome>;
-  /** Without it, a rule fails if its result has native histograms. */
-  readonly submitHistograms?: ProtocolIntake["submitHistograms"] | undefined;
-  /** Whether names are stored as the rules give them. By default they are translated. */
-  readonly keepsNames?: (() => boolean) | undefined;
+  readonly submitHistograms: ProtocolIntake["submitHistograms"];
+  /** Whether names are stored as the rules give them. Otherwise they are translated. */
+  readonly keepsNames: () => boolean;
   /** Awaited before a partial result is returned. */
   readonly onPartialResult?: () => Promise<void>;
   /** Which component is writing. Each has its own host ids, so that recorded host series cannot use up the quota for alerts. */
@@ -80,7 +79,7 @@ export class StoredRuleStore implements RuleStore {
   }
 
   storedLabels(labels: Labels): Labels {
-    return this.#deps.keepsNames?.()
+    return this.#deps.keepsNames()
       ? labels
       : storedLabels(labels, alertSeriesNames.has(labels.get("__name__")));
   }
@@ -133,11 +132,9 @@ export class StoredRuleStore implements RuleStore {
         series: plainSample(one),
         samples: [{ timestampMs, histogram: one.histogram! }],
       }));
-    if (series.length > 0 && submitHistograms === undefined)
-      throw new Error("could not store the result: it has native histograms");
     const [floats, histograms] = await Promise.all([
       submit(reports),
-      series.length > 0 ? submitHistograms?.(series) : undefined,
+      series.length > 0 ? submitHistograms(series) : undefined,
     ]);
     return {
       refusal: floats.refusals[0]?.message ?? histograms?.refusal,

@@ -15,6 +15,7 @@ import { AlertEngine } from "../src/alert-engine.ts";
 import { EvaluationCoordinator } from "../src/evaluation/coordinator.ts";
 import { Notifier } from "../src/routing/notifier.ts";
 import { RuleFiles } from "../src/rule-files.ts";
+import { quietBroker } from "./support/quiet-broker.ts";
 import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
 
@@ -73,6 +74,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   };
   const logger = pino({ level: "silent" });
   const coordinator = new EvaluationCoordinator({
+    ...quietBroker,
     nodeId: "b1",
     cluster: undefined,
     everyMs: () => config.everyMs,
@@ -90,6 +92,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   });
   const { receivers } = notifier;
   engine = new AlertEngine({
+    ...quietBroker,
     hostStates: () => [],
     nodeId: "b1",
     config,

@@ -100,7 +100,7 @@ describe.concurrent("Alertmanager's API", () => {
         expect([await api.get("alerts"), api.notified()]).toMatchObject([[own], [own]]);
       }
       await test.pass(3_600_000);
-      await test.until(() => expect(api.notified()).toMatchObject([own, { ...own, status: "resolved" }]), 0);
+      await test.until(() => expect(api.notified()).toMatchObject([own, { ...own, status: "resolved" }]));
       await test.pass(3_600_000);
       expect(await api.get("alerts")).toEqual([]);
     },

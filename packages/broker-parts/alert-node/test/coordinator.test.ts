@@ -25,6 +25,7 @@ function start(nodeId: string, { names = groups, downtimeMs = 0 } = {}): Evaluat
     clock,
     cluster: { state, impairmentOf, silentMsOf: () => undefined } as unknown as AlertCluster,
     writes: { canStore: () => !refusing.includes(nodeId), downtimeMs: () => downtimeMs },
+    lacksHolders: () => false,
     everyMs: () => 15_000,
     mayStart: () => {},
     logger: pino({ level: "silent" }),

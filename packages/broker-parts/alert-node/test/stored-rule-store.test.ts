@@ -3,6 +3,7 @@ import type { Outcome } from "@mon/intake";
 import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
 import { StoredRuleStore } from "../src/stored-rule-store.ts";
+import { quietBroker } from "./support/quiet-broker.ts";
 
 it.each([
   ["ALERTS", 2],
@@ -11,6 +12,7 @@ it.each([
 ])("stores %s of two hours under %i ids", async (name, count) => {
   const ids = new Set();
   const store = new StoredRuleStore({
+    ...quietBroker,
     writer: "rules",
     samplesMax: 1,
     timeoutMs: 1,
@@ -29,6 +31,7 @@ it.each([
 it("changes to new ids within an hour when thousands of series have ended", async () => {
   const idsOfLasting: string[] = [];
   const store = new StoredRuleStore({
+    ...quietBroker,
     writer: "rules",
     samplesMax: 1,
     timeoutMs: 1,
@@ -62,6 +65,7 @@ it("changes to new ids within an hour when thousands of series have ended", asyn
 it("stores UTF-8 names with underscores, and reads an alert back with its own names", async () => {
   const source = new MemoryRuleStore();
   const store = new StoredRuleStore({
+    ...quietBroker,
     writer: "rules",
     samplesMax: 100,
     timeoutMs: 60_000,

@@ -91,7 +91,7 @@ const stateSchema = z.object({
 
 /** Returns the JSON that snapshots, backups and a standalone broker's file contain. Equal states give equal strings. */
 export function encodeBoards({ revision, boards }: BoardsState): string {
-  // Without layouts, the string and its hash are those of earlier releases, which may be members of the same cluster.
+  // Without layouts, the string and its hash are those of format 1, as on the other members.
   const version = boards.some(({ layout }) => layout !== undefined) ? formatVersion : 1;
   return JSON.stringify({ version, revision, boards });
 }

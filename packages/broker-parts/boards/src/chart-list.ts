@@ -1,4 +1,4 @@
-/** Converts between layouts and the plain lists of charts that version 0.2 stores and its clients use. */
+/** Converts between layouts and the plain lists of charts that stored boards and clients may have. */
 import { type BoardChart, type BoardContent, contentProblem } from "./board.ts";
 import { type BoardLayout, type BoardPanel, panelsOf } from "./layout.ts";
 
@@ -29,13 +29,13 @@ export function chartsOf(layout: BoardLayout): BoardChart[] {
   return panelsOf(layout).map(({ title, queries }) => ({ title, query: queries[0]!.expr }));
 }
 
-/** Returns the content to store. It is a list of charts if that loses nothing, because earlier releases can read those. */
+/** Returns the content to store. It is a list of charts if that loses nothing. */
 export function contentFromLayout(name: string, layout: BoardLayout): BoardContent {
   const plain = { name, charts: chartsOf(layout) };
   const isPlain =
     JSON.stringify(layoutOf(plain)) === JSON.stringify(layout) &&
     contentProblem(plain) === undefined &&
-    // Earlier releases do not expand `$__interval`.
+    // Clients that show only charts do not expand `$__interval`.
     plain.charts.every(({ query }) => !/\$\{?__/.test(query));
   return isPlain ? plain : { name, charts: [], layout };
 }

@@ -38,7 +38,7 @@ export interface ClusterMemberDeps {
   /** Returns a message if this clock is too far from the store's. It is used while there is no peer to compare with (R11). */
   readonly storeClockProblem: () => string | undefined;
   /** The ring settings in this broker's configuration, which applied only when it joined. */
-  readonly configuredRing?: ConfiguredRing;
+  readonly configuredRing: ConfiguredRing;
   /** What the members agree on in addition to the cluster; by default all replicated parts. */
   readonly parts?: readonly AnyPart[];
   /** Called after the start if the broker cannot continue as a member. */
@@ -138,7 +138,7 @@ export class ClusterMember {
       state,
       heartbeats,
       storeClockProblem: () => deps.storeClockProblem(),
-      configuredRing: deps.configuredRing ?? {},
+      configuredRing: deps.configuredRing,
     });
   }
 

@@ -10,6 +10,7 @@ import { type Flooded, flood } from "../../../../tools/harness/flood.ts";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
 import type { ClusterMember } from "../src/cluster-member.ts";
 import { Replication } from "../src/copies/replication.ts";
+import { healthyBroker } from "./support/replication-deps.ts";
 
 const waiting = { timeout: 60_000, interval: 25 };
 /** Maximum reports that a broker writes at once. Reports that were in flight during a deadlock would be counted too. */
@@ -36,7 +37,7 @@ class CrowdedBroker {
     this.replication = new Replication({
       cluster,
       store: this.store,
-      dataDir: "unused",
+      ...healthyBroker(cluster.nodeId),
       watchHub: new WatchHub(),
       stored: () => {},
       budget: new ByteBudget(1),

@@ -9,6 +9,7 @@ import { expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { Replication } from "../src/copies/replication.ts";
 import { PeerGate } from "../src/peers/peer-gate.ts";
+import { healthyBroker } from "./support/replication-deps.ts";
 
 const startMs = Date.now() - 3_600_000;
 const hosts = 1_000;
@@ -58,7 +59,7 @@ class Pair implements AsyncDisposable {
       );
     let client: ReturnType<typeof connect> | undefined;
     return new Replication({
-      dataDir: "unused",
+      ...healthyBroker(nodeId),
       cluster: {
         nodeId,
         clusterId: "test",

@@ -26,9 +26,9 @@ export interface ConfigNodeDeps {
   readonly log: SharedLog;
   readonly configure: Configure;
   /** Called after each attempt to apply the newest version, when {@link ConfigNode.isSettled} may have changed. */
-  readonly reconciled?: () => void;
-  /** Without it the result of a change does not say what a shorter retention deletes. */
-  readonly previewRetention?: PreviewRetention;
+  readonly reconciled: () => void;
+  /** Lets the result of a change say what a shorter retention deletes. */
+  readonly previewRetention: PreviewRetention;
   /** Milliseconds since the Unix epoch. */
   readonly now: () => number;
   readonly logger: Logger;
@@ -73,7 +73,7 @@ export class ConfigNode {
 
   constructor(deps: ConfigNodeDeps) {
     this.#deps = deps;
-    const { local, cluster, now, previewRetention = async () => [] } = deps;
+    const { local, cluster, now, previewRetention } = deps;
     const { nodeId } = local.started.config;
     const log = openVersions(deps.log);
     this.#log = log;
@@ -208,7 +208,7 @@ export class ConfigNode {
   async #reconcile(): Promise<void> {
     try {
       await this.#reconciler.reconcile(() => {
-        this.#deps.reconciled?.();
+        this.#deps.reconciled();
         this.#events.emit("round");
       });
     } catch (error) {

@@ -39,6 +39,8 @@ async function start(directory: string, text?: string) {
     local,
     cluster: undefined,
     log: local.log,
+    reconciled() {},
+    previewRetention: async () => [],
     logger,
     now: () => broker.nowMs,
     configure({ config }) {

@@ -1,6 +1,5 @@
 import type { Client } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
-import type { HostRecord, HostsCommand } from "@mon/hostmgr/hosts";
 import type { HostPeerService, ScanPeerService } from "@mon/proto";
 
 /** A client of another broker's host service. */
@@ -12,12 +11,6 @@ export interface HostCluster {
   readonly state: ClusterState;
   /** Undefined until the peer port is open. */
   readonly peerPort: number | undefined;
-  /** The host records replicated through Raft. */
-  readonly hosts: {
-    record(key: string): HostRecord | undefined;
-    records(): Iterable<HostRecord>;
-  };
-  proposeHosts(command: HostsCommand, options: { readonly signal: AbortSignal }): Promise<unknown>;
   hostPeerOf(nodeId: string): HostPeerClient;
   scanPeerOf(nodeId: string): Client<typeof ScanPeerService>;
 }

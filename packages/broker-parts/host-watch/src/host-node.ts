@@ -1,4 +1,3 @@
-import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { Clock } from "@mon/base";
@@ -9,7 +8,6 @@ import type { HostService } from "@mon/proto";
 import type { QuerySource } from "@mon/query";
 import type { Routes } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
-import { hostsPart, LocalLog } from "@mon/shared-state/internal";
 import type { HostLister } from "@mon/store";
 import type { Registry } from "prom-client";
 import { AgentVerifier } from "./agent-verifier.ts";
@@ -34,21 +32,18 @@ export interface HostNodeDeps extends Pick<HostWatchDeps, "isUnscraped"> {
   readonly version: string;
   /** Undefined for a standalone broker. */
   readonly cluster: HostCluster | undefined;
-  /** The records of hosts. Default: those of `cluster`, or else those in `file`. */
-  readonly log?: HostLog;
-  /**
-   * The file in which a standalone broker keeps its hosts; undefined to keep them in memory. The hosts' report intervals are
-   * saved in the same directory.
-   */
-  readonly file: string | undefined;
+  /** The records of hosts. */
+  readonly log: HostLog;
+  /** Where the broker keeps the report intervals of hosts; undefined to keep them in memory. */
+  readonly rhythmFile: string | undefined;
   readonly store: HostLister;
   /** The intake, which stores the hosts' history and provides the log of recent rejections. */
-  readonly intake: () => Pick<Intake, "native"> & Partial<Pick<Intake, "rejected">>;
+  readonly intake: () => Pick<Intake, "native" | "rejected">;
   readonly source: QuerySource;
   /** The time of a host's last heartbeat to this broker; 0 without any. */
   readonly liveness: { lastHeartbeatMs(hostId: string): number };
-  /** Whether the broker accepts reports. Default: always. */
-  readonly isReady?: () => boolean;
+  /** Whether the broker accepts reports. */
+  readonly isReady: () => boolean;
   readonly clock: Clock;
   /** Aborted when the broker begins to stop. */
   readonly draining: AbortSignal;
@@ -99,8 +94,8 @@ export class HostNode {
       rejected: () => deps.intake().rejected,
       clock,
       logger,
-      log: deps.log ?? defaultLog(deps),
-      rhythmFile: deps.file && join(dirname(deps.file), "host-rhythms.json"),
+      log: deps.log,
+      rhythmFile: deps.rhythmFile,
       heartbeatMs: config.agents.heartbeatIntervalMs,
       lastHeartbeatMs: (hostId) => liveness.lastHeartbeatMs(hostId),
     });
@@ -193,16 +188,4 @@ export class HostNode {
     const { cluster, config } = this.#deps;
     return [...(cluster?.state.members.keys() ?? [config.nodeId])];
   }
-}
-
-function defaultLog({ cluster, file }: HostNodeDeps): HostLog {
-  if (cluster === undefined) return new LocalLog(() => file).open(hostsPart);
-  return {
-    get state() {
-      return cluster.hosts;
-    },
-    propose: (command, options) => cluster.proposeHosts(command, options),
-    // Such a cluster calls `HostWatch.agreedOn` itself.
-    subscribe: () => {},
-  };
 }

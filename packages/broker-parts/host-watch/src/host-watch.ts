@@ -3,6 +3,7 @@ import type { ConnectRouter } from "@connectrpc/connect";
 import { type Clock, monotonicNow } from "@mon/base";
 import type { ClusterState } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
+import type { HostRecord, HostsCommand } from "@mon/hostmgr/hosts";
 import {
   defaultVerdictOptions,
   type FeedItem,
@@ -13,7 +14,6 @@ import {
   type HostQuery,
   type HostSighting,
   type HostSource,
-  type HostsCommand,
   isHistoryOnly,
   type Maintenance,
   outagesOf,
@@ -51,8 +51,8 @@ import { heardHostsMax, watchedHostsMax } from "./watched-hosts-max.ts";
 /** Where the records of hosts are committed. */
 export interface HostLog {
   /** Any change may replace the object. */
-  readonly state: HostCluster["hosts"];
-  readonly propose: HostCluster["proposeHosts"];
+  readonly state: { record(key: string): HostRecord | undefined; records(): Iterable<HostRecord> };
+  propose(command: HostsCommand, options: { readonly signal: AbortSignal }): Promise<unknown>;
   subscribe(listener: (keys: readonly string[] | undefined) => void): void;
 }
 
@@ -66,8 +66,8 @@ export interface HostWatchDeps extends Pick<HostMonitorDeps, "isUnscraped"> {
   readonly rhythmFile: string | undefined;
   /** The store, which lists the hosts that reported before this broker started. */
   readonly store: HostLister;
-  /** The samples, which show whether the targets of a node were removed. Without it, no host retires for that reason. */
-  readonly source?: QuerySource | undefined;
+  /** The samples, which show whether the targets of a node were removed. */
+  readonly source: QuerySource;
   /** The file that lists hosts, the checks, and the addresses that checks may connect to. */
   readonly config: Pick<
     BrokerConfig["hosts"],
@@ -83,8 +83,8 @@ export interface HostWatchDeps extends Pick<HostMonitorDeps, "isUnscraped"> {
   readonly heartbeatMs: number;
   /** The time of a host's last heartbeat to this broker; 0 without any. */
   readonly lastHeartbeatMs: (hostId: string) => number;
-  /** Whether the broker accepts reports. Default: always. */
-  readonly isReady?: (() => boolean) | undefined;
+  /** Whether the broker accepts reports. */
+  readonly isReady: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -124,7 +124,7 @@ export class HostWatch {
   #heartbeatMs: number;
   readonly #listed: ListedHosts | undefined;
   readonly #rhythms: RhythmFile | undefined;
-  readonly #retirements: Retirements | undefined;
+  readonly #retirements: Retirements;
   #lag: LoopLag | undefined;
   readonly #listener: ReportListener;
   #silence: { readonly atMs: number; readonly found: HostSilence } | undefined;
@@ -160,8 +160,7 @@ export class HostWatch {
       deps.rhythmFile === undefined
         ? undefined
         : new RhythmFile({ file: deps.rhythmFile, rhythms: () => this.#monitor.rhythms(), now, logger });
-    this.#retirements =
-      deps.source && new Retirements({ monitor: () => this.#monitor, source: deps.source, now, logger });
+    this.#retirements = new Retirements({ monitor: () => this.#monitor, source: deps.source, now, logger });
     this.#monitor = new HostMonitor(
       {
         clock,
@@ -177,7 +176,7 @@ export class HostWatch {
         loopLagMs: () => this.#lag?.read() ?? 0,
         canHear: deps.isReady,
         isUnscraped: deps.isUnscraped,
-        mayRetire: (host) => this.#retirements?.mayRetire(host) ?? false,
+        mayRetire: (host) => this.#retirements.mayRetire(host),
         peers: () => this.#peers?.counts ?? { all: 0, reachable: 0 },
         handOver: (to, key, handover) => {
           if (!this.#substituted.includes(to)) this.#owners.enqueue({ key, is: "handover", handover });
@@ -402,14 +401,14 @@ export class HostWatch {
     this.#logging = this.#log();
     await this.#listed?.start();
     this.#owners.start();
-    this.#retirements?.start();
+    this.#retirements.start();
   }
 
   /** Cancels running checks and requests. Idempotent, and safe before the start. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#polling.stop();
-    await this.#retirements?.stop();
+    await this.#retirements.stop();
     await this.#listed?.stop();
     await this.#owners.stop();
     await this.#monitor.stop();

@@ -3,12 +3,12 @@ import { blockMs, type CompleteStore, type Fragment, type Partition, StoreError 
 import { compare } from "./compare.ts";
 import { MigrationError } from "./errors.ts";
 import { copyMetadata } from "./metadata.ts";
-import type { Mirror } from "./mirror.ts";
 import { type MigrationProgress, ProgressMeter } from "./progress.ts";
 import { unlessAborted } from "./promise-races.ts";
 import type { MigrationJournal, MigrationRecord } from "./record.ts";
 import type { SwitchableStore } from "./switchable-store.ts";
 import { Windows } from "./windows.ts";
+import type { WriteRepeater } from "./write-repeater.ts";
 
 export interface MigrationDeps {
   /** The store in use, which wraps the source until the switch. */
@@ -79,7 +79,7 @@ export class Migration {
   }
 
   get progress(): MigrationProgress {
-    const backlogBytes = this.#deps.store.mirror?.backlogBytes ?? 0;
+    const backlogBytes = this.#deps.store.repeater?.backlogBytes ?? 0;
     return { ...this.#meter.progress(monotonicNow(this.#deps.clock)), record: this.#record, backlogBytes };
   }
 
@@ -118,7 +118,7 @@ export class Migration {
     const { store, target, clock } = this.#deps;
     const { signal } = this.#end;
     signal.throwIfAborted();
-    const mirror = store.mirrorTo(target);
+    const repeater = store.repeatWritesOn(target);
     try {
       await this.#save({});
       await store.deletesEnded;
@@ -133,7 +133,7 @@ export class Migration {
       for (const { reason } of await this.#retried(() => store.lossRecords())) this.#meter.damaged(reason);
       for (;;) {
         await this.#repairTarget();
-        await this.#copyNoted(mirror);
+        await this.#copyNoted(repeater);
         const switchedAtMs = clock.now();
         const commit = (): Promise<void> => this.#commit(switchedAtMs);
         const isReady = await this.#retried(async () => (await this.#deps.isReady?.()) ?? true);
@@ -141,7 +141,7 @@ export class Migration {
         await sleep(clock, retryDelayMsMin, signal);
       }
     } catch (error) {
-      if (this.#record.phase !== "switched") store.unmirror();
+      if (this.#record.phase !== "switched") store.stopRepeating();
       throw error;
     }
   }
@@ -200,17 +200,17 @@ export class Migration {
   }
 
   /** Copies the partitions whose dual writes failed or were skipped, until none are left. */
-  async #copyNoted(mirror: Mirror): Promise<void> {
+  async #copyNoted(repeater: WriteRepeater): Promise<void> {
     const { store, target } = this.#deps;
     const { signal } = this.#end;
-    while (!mirror.isWhole) {
-      const isOverflown = mirror.noted.isOverflown;
-      const noted = mirror.noted.takeAll();
+    while (!repeater.isWhole) {
+      const isOverflown = repeater.noted.isOverflown;
+      const noted = repeater.noted.takeAll();
       await this.#each(noted, async (partition) => {
         await this.#copy(partition);
         await this.#verify(partition);
       });
-      if (mirror.takeMetadataNote()) await this.#retried(() => copyMetadata(store, target, signal));
+      if (repeater.takeMetadataNote()) await this.#retried(() => copyMetadata(store, target, signal));
       if (isOverflown) await this.#verifyAll();
       await store.settled();
       signal.throwIfAborted();
@@ -299,9 +299,9 @@ export class Migration {
         this.#meter.verified(samples);
         return;
       }
-      // The partition is written faster than the target accepts it. The mirror has marked it to be copied again before the
+      // The partition is written faster than the target accepts it. The repeater has marked it to be copied again before the
       // switch.
-      if (store.mirror?.noted.mayHave(partition) === true) return;
+      if (store.repeater?.noted.mayHave(partition) === true) return;
       if (attempt === repairsMax)
         throw new MigrationError(
           "MIGRATION_TARGET_DIFFERS",

@@ -14,13 +14,13 @@ import type {
 import { ForwardingStore, hasColumns, rowsOf, writeFragments } from "@mon/store/internal";
 import { MigrationError } from "./errors.ts";
 import { HeldStore } from "./held-store.ts";
-import { Mirror, type MirrorOptions } from "./mirror.ts";
 import { isDoneWithin } from "./promise-races.ts";
+import { WriteRepeater, type WriteRepeaterOptions } from "./write-repeater.ts";
 
 /** Options of a {@link SwitchableStore}. */
 export interface SwitchableStoreOptions {
   /** Maximum bytes queued for the target. Default 32 MiB. Writes that do not fit are copied later. */
-  readonly mirrorBytesMax?: number;
+  readonly repeaterBytesMax?: number;
   /** Maximum partitions that are noted for a later copy. Default 100,000. Beyond it, all partitions are verified again. */
   readonly notedMax?: number;
   /** How long writes may be paused for a switch, in milliseconds. Default 2,000. If that is not enough, the switch is retried. */
@@ -35,9 +35,9 @@ export interface SwitchableStoreOptions {
 export class SwitchableStore extends ForwardingStore implements CompleteStore {
   #held: HeldStore;
   readonly #clock: Clock;
-  readonly #mirrorOptions: MirrorOptions;
+  readonly #repeaterOptions: WriteRepeaterOptions;
   readonly #holdMsMax: number;
-  #mirror: Mirror | undefined;
+  #repeater: WriteRepeater | undefined;
   #limits: StoreLimits = {};
   /** The writes in flight. */
   readonly #changes = new Set<Promise<unknown>>();
@@ -49,10 +49,10 @@ export class SwitchableStore extends ForwardingStore implements CompleteStore {
 
   constructor(store: CompleteStore, clock: Clock, options: SwitchableStoreOptions = {}) {
     super();
-    const { mirrorBytesMax = 33_554_432, notedMax = 100_000, holdMsMax = 2_000 } = options;
+    const { repeaterBytesMax = 33_554_432, notedMax = 100_000, holdMsMax = 2_000 } = options;
     this.#held = new HeldStore(store);
     this.#clock = clock;
-    this.#mirrorOptions = { bytesMax: mirrorBytesMax, notedMax, batchMax: 500 };
+    this.#repeaterOptions = { bytesMax: repeaterBytesMax, notedMax, batchMax: 500 };
     this.#holdMsMax = holdMsMax;
   }
 
@@ -74,14 +74,14 @@ export class SwitchableStore extends ForwardingStore implements CompleteStore {
   }
 
   async close(): Promise<void> {
-    this.#mirror?.stop();
+    this.#repeater?.stop();
     await Promise.allSettled(this.#changes);
     await this.#held.close();
     // Errors from closing a previous store no longer matter.
     await Promise.allSettled(Array.from(this.#retired, (left) => left.close()));
   }
 
-  // A write that is acknowledged after the mirror was set goes to the mirror. The copy finds earlier writes in the store.
+  // A write that is acknowledged after the repeater was set goes to the repeater. The copy finds earlier writes in the store.
 
   /** Columns are accepted in any case, because the store may be switched while they are on their way. */
   write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
@@ -91,7 +91,7 @@ export class SwitchableStore extends ForwardingStore implements CompleteStore {
         fates = await writeFragments(store, fragments);
         return fates;
       } finally {
-        this.#mirror?.offer(fragments, fates);
+        this.#repeater?.offer(fragments, fates);
       }
     });
   }
@@ -101,10 +101,10 @@ export class SwitchableStore extends ForwardingStore implements CompleteStore {
       try {
         await store.setMetadata(hostId, metadata);
       } catch (error) {
-        this.#mirror?.noteMetadata();
+        this.#repeater?.noteMetadata();
         throw error;
       }
-      this.#mirror?.offerMetadata(hostId, metadata);
+      this.#repeater?.offerMetadata(hostId, metadata);
     });
   }
 
@@ -112,14 +112,14 @@ export class SwitchableStore extends ForwardingStore implements CompleteStore {
     return this.#change((store) =>
       store
         .importPartition(partition, store.importsColumns ? fragments : inRows(fragments))
-        .finally(() => this.#mirror?.noted.add(partition)),
+        .finally(() => this.#repeater?.noted.add(partition)),
     );
   }
 
   /** @throws {MigrationError} MIGRATION_UNDER_WAY while there is a second store, which would keep the samples */
   override deleteSamples(deletion: Deletion): Promise<void> {
     const done = this.#change(async () => {
-      if (this.#mirror !== undefined)
+      if (this.#repeater !== undefined)
         throw new MigrationError("MIGRATION_UNDER_WAY", "samples cannot be deleted during a migration");
       await super.deleteSamples(deletion);
     });
@@ -158,9 +158,9 @@ export class SwitchableStore extends ForwardingStore implements CompleteStore {
     }
   }
 
-  /** The mirror that writes to the target, or undefined if there is no migration. */
-  get mirror(): Mirror | undefined {
-    return this.#mirror;
+  /** The repeater that writes to the target, or undefined if there is no migration. */
+  get repeater(): WriteRepeater | undefined {
+    return this.#repeater;
   }
 
   /**
@@ -169,27 +169,27 @@ export class SwitchableStore extends ForwardingStore implements CompleteStore {
    * @param target - an open store
    * @throws {MigrationError} MIGRATION_UNDER_WAY when there is a second store already
    */
-  mirrorTo(target: CompleteStore): Mirror {
-    if (this.#mirror !== undefined)
-      throw new MigrationError("MIGRATION_UNDER_WAY", "the store has a mirror already");
-    this.#mirror = new Mirror(target, this.#mirrorOptions);
-    return this.#mirror;
+  repeatWritesOn(target: CompleteStore): WriteRepeater {
+    if (this.#repeater !== undefined)
+      throw new MigrationError("MIGRATION_UNDER_WAY", "the store already repeats its writes on another");
+    this.#repeater = new WriteRepeater(target, this.#repeaterOptions);
+    return this.#repeater;
   }
 
   /** Stops the dual writes, and drops those that are queued for the target. */
-  unmirror(): void {
-    this.#mirror?.stop();
-    this.#mirror = undefined;
+  stopRepeating(): void {
+    this.#repeater?.stop();
+    this.#repeater = undefined;
   }
 
   /** Resolves when the writes in flight have reached both stores, or have been noted for a later copy. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#changes);
-    await this.#mirror?.settled();
+    await this.#repeater?.settled();
   }
 
   /**
-   * Switches to the mirrored `target` if it has all data. It pauses writes, waits until those in flight have reached both stores,
+   * Switches to `target` if it has all data. It pauses writes, waits until those in flight have reached both stores,
    * and then resumes them on the target alone. The source is closed when its last reader has finished.
    *
    * @param commit - called at the point of no return, with writes held; when it rejects nothing has changed
@@ -197,17 +197,17 @@ export class SwitchableStore extends ForwardingStore implements CompleteStore {
    * @throws what `commit` throws
    */
   async switchTo(target: CompleteStore, commit: () => Promise<void>): Promise<boolean> {
-    const mirror = this.#mirror;
-    if (mirror === undefined || this.#hold !== undefined) return false;
+    const repeater = this.#repeater;
+    if (repeater === undefined || this.#hold !== undefined) return false;
     this.#hold = Promise.withResolvers();
     try {
       const isSettled = await isDoneWithin(this.#clock, this.#holdMsMax, this.settled());
-      if (!isSettled || !mirror.isWhole || this.#mirror !== mirror) return false;
+      if (!isSettled || !repeater.isWhole || this.#repeater !== repeater) return false;
       await commit();
       target.configure(this.#limits);
       const before = this.#held;
       this.#held = new HeldStore(target);
-      this.#mirror = undefined;
+      this.#repeater = undefined;
       this.#retired.add(before);
       const forget = (): unknown => this.#retired.delete(before);
       before.retire().then(forget, forget);

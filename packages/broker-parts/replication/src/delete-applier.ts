@@ -5,11 +5,8 @@ import type { RingView } from "./ring-view.ts";
 /** A store that remembers the last delete of its cluster that it has applied. */
 export interface MarkedStore {
   readonly deleteMark?: DeleteMark | undefined;
-  /**
-   * Atomically deletes samples and records the mark. A second call with the same mark deletes nothing. Stores that were written
-   * for an earlier release lack this method, and a delete then fails.
-   */
-  deleteSamples?(deletion: Deletion, mark: DeleteMark): Promise<void>;
+  /** Atomically deletes samples and records the mark. A second call with the same mark deletes nothing. */
+  deleteSamples(deletion: Deletion, mark: DeleteMark): Promise<void>;
 }
 
 export interface DeleteApplierDeps {
@@ -77,10 +74,7 @@ export class DeleteApplier {
 
   async #apply(deletion: Deletion, epoch: number): Promise<void> {
     const { store, book, clusterId, recordDelete } = this.#deps;
-    if (store.deleteSamples === undefined && deletion !== nothing)
-      throw new Error("the store of this broker cannot delete samples");
-    const apply = async (): Promise<void> =>
-      await store.deleteSamples?.(deletion, { clusterId: clusterId(), epoch });
+    const apply = (): Promise<void> => store.deleteSamples(deletion, { clusterId: clusterId(), epoch });
     await (recordDelete?.(deletion, apply) ?? apply());
     book.noteDeleted(epoch);
   }

@@ -21,13 +21,6 @@ export class ReplicationError extends Error {
     this.code = code;
   }
 
-  /** Matches by code, so that `instanceof` also works when npm has installed two versions of this package. */
-  static override [Symbol.hasInstance](error: unknown): boolean {
-    return this === ReplicationError
-      ? error instanceof Error && "code" in error && String(error.code).startsWith("REPLICATION_")
-      : super[Symbol.hasInstance](error);
-  }
-
   /** Wraps the error of a failed call as `REPLICATION_PEER_UNAVAILABLE`, unless it is a `ReplicationError` already. */
   static from(error: unknown): ReplicationError {
     if (error instanceof ReplicationError) return error;

@@ -25,7 +25,7 @@ export interface ClusterLosses {
   /** Merges the ledgers of this broker and a member, which first records what its store has found. Resolves to whether it responded. */
   exchangeWith(nodeId: string): Promise<boolean>;
   /** Records a loss if the local store is older than the reachable members have seen it. Never rejects. */
-  checkForRollback?(signal: AbortSignal): Promise<void>;
+  checkForRollback(signal: AbortSignal): Promise<void>;
 }
 
 export interface LossAuditDeps {

@@ -19,9 +19,9 @@ export interface RepairAudit extends HandOverAudit {
   /** Returns why no member may have all samples of the partitions that start in a range. */
   lossesIn(range: TimeRange): Promise<readonly string[]>;
   /** Lists the holders that have lost samples, or could not be asked whether they have. */
-  unreliableHolders?(rings: Rings): Promise<readonly string[]>;
+  unreliableHolders(rings: Rings): Promise<readonly string[]>;
   /** Lists the stores that this broker has lost as a whole, as parts that other copies can replace. */
-  formerStores?(): readonly DamagedPart[];
+  formerStores(): readonly DamagedPart[];
   /** Called with the `lossId` of a part that has been replaced. */
   repaired(lossId: string): Promise<void>;
 }
@@ -124,7 +124,7 @@ export class Repair {
     const holders = topology.allHolders();
     const absent: string[] = [];
     const lacksSources = async (): Promise<boolean> =>
-      mayBeIncomplete(holders, [...absent, ...((await audit?.unreliableHolders?.(rings)) ?? [])]);
+      mayBeIncomplete(holders, [...absent, ...((await audit?.unreliableHolders(rings)) ?? [])]);
     if (await lacksSources()) return undefined;
     const total = emptyResult();
     for (const id of holders.nodeIds) {
@@ -166,7 +166,7 @@ export class Repair {
     const { book, nodeId, store, audit } = this.#deps;
     const { rings, epoch, topology } = book;
     const { placements } = topology;
-    const parts = [...(store.damagedParts?.() ?? []), ...(audit?.formerStores?.() ?? [])];
+    const parts = [...(store.damagedParts?.() ?? []), ...(audit?.formerStores() ?? [])];
     if (rings.change !== undefined && audit !== undefined && parts.length > 0) {
       // A damaged partition cannot be pulled, so the hand-over would wait forever for the readable rest.
       await audit.checkChange(rings);

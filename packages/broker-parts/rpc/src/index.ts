@@ -32,7 +32,7 @@ export { withHeaderLimits } from "./metadata-limit.ts";
 export { type NodeRequest, type NodeResponse, pathOf } from "./node-request.ts";
 export { durabilityMessage, outcomeMessage, reasonMessage } from "./outcome-message.ts";
 export { peerMessageBytesMax } from "./peer-message.ts";
-export { bodyTooLarge, gunzipBody, readBody } from "./read-body.ts";
+export { bodyTooLarge, readBody } from "./read-body.ts";
 export { guardRequests } from "./request-guard.ts";
 export { isOutOfRoom, Reservation } from "./reservation.ts";
 export { methodsOf, type Route, type Routes, routeOf } from "./routes.ts";

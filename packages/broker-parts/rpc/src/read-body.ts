@@ -56,26 +56,17 @@ export async function readChunks<Chunk extends Uint8Array>(
   return { chunks, length };
 }
 
-/**
- * Decompresses gzip, and reserves room for the output as it is produced.
- *
- * @throws {ConnectError} RESOURCE_EXHAUSTED for more than `bytesMax` bytes of output, INVALID_ARGUMENT for data that is not gzip,
- *   UNAVAILABLE when the reservation gets no room
- */
-export function gunzipBody(
-  compressed: Uint8Array,
-  bytesMax: number,
-  reservation: Reservation,
-): Promise<Buffer<ArrayBuffer>> {
-  return decompressedBody("gzip", compressed, bytesMax, reservation);
-}
-
 /** Whether {@link decompressedBody} supports an encoding. */
 export function isBodyEncoding(encoding: string | null): encoding is "gzip" | "zstd" {
   return encoding === "gzip" || encoding === "zstd";
 }
 
-/** As {@link gunzipBody}, for gzip or zstd. */
+/**
+ * Decompresses gzip or zstd, and reserves room for the output as it is produced.
+ *
+ * @throws {ConnectError} RESOURCE_EXHAUSTED for more than `bytesMax` bytes of output, INVALID_ARGUMENT for data that is not in that encoding,
+ *   UNAVAILABLE when the reservation gets no room
+ */
 export async function decompressedBody(
   encoding: "gzip" | "zstd",
   compressed: Uint8Array,

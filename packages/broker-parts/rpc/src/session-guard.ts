@@ -75,11 +75,6 @@ export class SessionGuard {
     return this.#sessions.size;
   }
 
-  /** Changes the limit of connections from one address. Open connections are not affected. */
-  setConnectionsPerAddressMax(max: number): void {
-    this.#addresses.max = max;
-  }
-
   guard(server: Http2Server): void {
     server.on("connection", (socket) => this.#admit(socket));
     server.on("session", (session) => this.#watch(session));

@@ -3,7 +3,7 @@ import { gzipSync } from "node:zlib";
 import { Code } from "@connectrpc/connect";
 import { ByteBudget } from "@mon/intake";
 import { expect, it } from "vitest";
-import { gunzipBody, readChunks } from "../src/read-body.ts";
+import { decompressedBody, readChunks } from "../src/read-body.ts";
 import { Reservation } from "../src/reservation.ts";
 
 it("finishes bodies that fill the budget together, and exceeds it by at most one of them", async () => {
@@ -32,12 +32,14 @@ it("reserves what gzip decompresses to, and refuses output that is too large or 
   const budget = new ByteBudget(1_000_000);
   using reservation = new Reservation(budget);
   const compressed = gzipSync(Buffer.alloc(200_000));
-  expect((await gunzipBody(compressed, 200_000, reservation)).length).toBe(200_000);
+  expect((await decompressedBody("gzip", compressed, 200_000, reservation)).length).toBe(200_000);
   expect(budget.used).toBe(200_000);
-  await expect(gunzipBody(compressed, 199_999, reservation)).rejects.toMatchObject({
+  await expect(decompressedBody("gzip", compressed, 199_999, reservation)).rejects.toMatchObject({
     code: Code.ResourceExhausted,
   });
-  await expect(gunzipBody(compressed.subarray(0, 50), 200_000, reservation)).rejects.toMatchObject({
+  await expect(
+    decompressedBody("gzip", compressed.subarray(0, 50), 200_000, reservation),
+  ).rejects.toMatchObject({
     code: Code.InvalidArgument,
   });
 });

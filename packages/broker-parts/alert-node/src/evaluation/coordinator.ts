@@ -23,9 +23,9 @@ export interface EvaluationCoordinatorDeps {
   readonly nodeId: string;
   readonly cluster: AlertCluster | undefined;
   /** Without it, rules are never held. */
-  readonly writes?: WriteAvailability;
+  readonly writes: WriteAvailability;
   /** Whether so many members are absent that query results are partial. */
-  readonly lacksHolders?: () => boolean;
+  readonly lacksHolders: () => boolean;
   readonly everyMs: () => number;
   /** Called repeatedly while this broker is starting, if the stored series are known to be current. */
   readonly mayStart: () => void;
@@ -125,7 +125,7 @@ export class EvaluationCoordinator {
 
   start(): void {
     const { writes, everyMs } = this.#deps;
-    if (writes === undefined || this.#phase === "stopping") return;
+    if (this.#phase === "stopping") return;
     const deps = {
       everyMs,
       canStore: () => writes.canStore(),
@@ -205,7 +205,7 @@ export class EvaluationCoordinator {
   }
 
   get #lacksHolders(): boolean {
-    return this.#deps.lacksHolders?.() === true;
+    return this.#deps.lacksHolders();
   }
 
   get #partialRules(): number {

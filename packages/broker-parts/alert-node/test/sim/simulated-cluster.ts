@@ -16,6 +16,7 @@ import { Registry } from "prom-client";
 import { vi } from "vitest";
 import { type AlertCluster, AlertNode, type AlertNodeDeps } from "../../src/index.ts";
 import { Notifier } from "../../src/routing/notifier.ts";
+import { quietBroker } from "../support/quiet-broker.ts";
 import { configOf, storeReports } from "../support/test-node.ts";
 import { SampleStore } from "./sample-store.ts";
 import { intervalMs, repeatMs, type Setup } from "./scenario.ts";
@@ -102,10 +103,12 @@ export class SimulatedCluster {
   async start(nodeId: string): Promise<void> {
     const isAlive = (): boolean => this.#running.get(nodeId)?.node === node;
     const node: AlertNode = new AlertNode({
+      ...quietBroker,
       ...this.#storageOf(nodeId, isAlive),
       config: { ...configOf({ ...settings, groupIntervalMs: this.#groupIntervalMs }), nodeId },
       cluster: this.#clusterOf(nodeId),
       log: this.#log(),
+      queryLimits: configOf(settings).query,
       // By default queries yield according to the real time that they have used.
       evaluate: async ({ source, missing }, query, atMs) => ({
         ...(await queryVector(source, query, atMs)),

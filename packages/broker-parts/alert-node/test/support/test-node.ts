@@ -16,6 +16,7 @@ import { Registry } from "prom-client";
 import { expect, vi } from "vitest";
 import { VirtualClock } from "../../../../../tools/harness/virtual-clock.ts";
 import { AlertNode, type AlertNodeDeps } from "../../src/index.ts";
+import { quietBroker } from "./quiet-broker.ts";
 import { startMs } from "./start-time.ts";
 
 /** The settings under `alerts`, as in a configuration file. */
@@ -55,6 +56,8 @@ export class TestNode {
       if (request.url !== "/hanging") response.writeHead(request.url === "/wrong" ? 404 : 200).end();
     });
     this.node = new AlertNode({
+      ...quietBroker,
+      queryLimits: configOf(this.#settings).query,
       config: configOf(this.#settings),
       cluster: undefined,
       log: new LocalLog(() => undefined),

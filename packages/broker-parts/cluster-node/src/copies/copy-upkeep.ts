@@ -26,7 +26,7 @@ export interface CopyUpkeepDeps {
   readonly peers: PeersById;
   readonly server: ReplicaServer;
   readonly foreign: ForeignPartitions;
-  readonly losses?: ClusterLosses | undefined;
+  readonly losses: ClusterLosses;
   /** Whether a member is expected to store what it is sent. */
   readonly takesReports: (nodeId: string) => boolean;
   readonly dataDir: string;
@@ -40,7 +40,7 @@ export interface CopyUpkeepDeps {
   /** The rate limit for copying. */
   readonly copyBytesPerSecondMax: number;
   /** Whether this broker has more writes than it can store. */
-  readonly isOverloaded?: (() => boolean) | undefined;
+  readonly isOverloaded: () => boolean;
   readonly logger: Logger;
 }
 
@@ -70,8 +70,8 @@ export class CopyUpkeep {
   readonly #handOver: HandOver;
   readonly #handoff: PartitionHandoff;
   readonly #repair: Repair;
-  readonly #audit: LossAudit | undefined;
-  readonly #pair: PairWatch | undefined;
+  readonly #audit: LossAudit;
+  readonly #pair: PairWatch;
   readonly #throttle: TokenBucket;
   readonly #underReplicated = new UnderReplicated();
   readonly #handingOver: Recurring = new Recurring((signal) => this.#step(signal), handOverPeriodMs);
@@ -103,13 +103,13 @@ export class CopyUpkeep {
     };
     this.#handoff = new PartitionHandoff({ ...shared, foreign: deps.foreign }, { retentionMs });
     const { losses } = deps;
-    const absentSinceMs = (): number | undefined => this.#pair?.absentSinceMs;
-    const audit = losses && new LossAudit({ ...shared, losses, handoff: this.#handoff, absentSinceMs });
+    const absentSinceMs = (): number | undefined => this.#pair.absentSinceMs;
+    const audit = new LossAudit({ ...shared, losses, handoff: this.#handoff, absentSinceMs });
     this.#audit = audit;
     this.#handOver = new HandOver({ ...shared, audit }, { retentionMs });
     const repairOptions = { retentionMs, closedAfterMs: repairClosedAfterMs };
     this.#repair = new Repair({ ...shared, audit, breathe: breatheSlowly(server) }, repairOptions);
-    this.#pair = losses && audit && new PairWatch({ ...deps, losses, audit, repair: this.#repair });
+    this.#pair = new PairWatch({ ...deps, losses, audit, repair: this.#repair });
   }
 
   /** The progress of the current or most recent hand-over. */
@@ -148,7 +148,7 @@ export class CopyUpkeep {
 
   /** Starts the periodic tasks that run while this broker serves. */
   async start(stopped: AbortSignal): Promise<void> {
-    this.#pair?.start();
+    this.#pair.start();
     this.#sweeping.wake();
     this.#repairing.wake();
     this.#confirming.wake();
@@ -183,7 +183,7 @@ export class CopyUpkeep {
   }
 
   async #sweep(signal: AbortSignal): Promise<void> {
-    if (this.#deps.isOverloaded?.() && this.#skippedSweeps++ < skippedSweepsMax) return;
+    if (this.#deps.isOverloaded() && this.#skippedSweeps++ < skippedSweepsMax) return;
     this.#skippedSweeps = 0;
     await this.#attempt("hand partitions to their owners", signal, async () => {
       const swept = await this.#handoff.sweep(signal);
@@ -237,7 +237,7 @@ export class CopyUpkeep {
 
   async #replaceDamaged(signal: AbortSignal): Promise<void> {
     const { logger } = this.#deps;
-    await this.#attempt("return lost data", signal, async () => this.#audit?.returnCopies(signal));
+    await this.#attempt("return lost data", signal, () => this.#audit.returnCopies(signal));
     await this.#attempt("repair damaged data", signal, async () => {
       for await (const result of this.#repair.replaceDamaged(signal)) {
         if (result.absent.length === 0) logger.info(result, "repaired damaged data from other brokers");

@@ -140,7 +140,7 @@ export function copyProgressMessage(
 }
 
 /** Converts a series from its wire form. */
-export function seriesOf({ name, labels, kind }: ReplicaColumn): Series {
+function seriesOf({ name, labels, kind }: ReplicaColumn): Series {
   return {
     name,
     labels: labels.map((label) => ({ name: label.name, value: label.value })),

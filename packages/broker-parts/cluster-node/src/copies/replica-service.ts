@@ -38,7 +38,7 @@ import { surveyMessage, surveyRequestOf } from "./surveys.ts";
 export interface ReplicaServiceDeps extends WatchedDeps {
   readonly server: ReplicaServer;
   readonly catalogue: CatalogueServer;
-  readonly storeSize: OwnStoreSize | undefined;
+  readonly storeSize: OwnStoreSize;
   readonly shares: Pick<CopyShares, "survey">;
   readonly store: Pick<CompleteStore, "changes" | "setMetadata">;
   /** The memory budget for data from other brokers, which is separate from that for agents. */
@@ -69,7 +69,7 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
 
     async getStoreSize({ caller }, context) {
       epochOf(caller, gate, context);
-      return deps.storeSize === undefined ? {} : { size: await deps.storeSize() };
+      return { size: await deps.storeSize() };
     },
 
     async listLosses({ caller }, context) {

@@ -77,15 +77,15 @@ export interface ReplicationDeps {
   readonly cluster: ReplicatedCluster;
   readonly store: OwnStore;
   readonly dataDir: string;
-  readonly losses?: ClusterLosses | undefined;
-  readonly storeSize?: OwnStoreSize | undefined;
+  readonly losses: ClusterLosses;
+  readonly storeSize: OwnStoreSize;
   /** Runs each delete, and records it for later backups. */
-  readonly recordDelete?: ((deletion: Deletion, apply: () => Promise<void>) => Promise<void>) | undefined;
+  readonly recordDelete: (deletion: Deletion, apply: () => Promise<void>) => Promise<void>;
   readonly watchHub: WatchHub;
   /** Called with the reports whose write this broker has coordinated successfully. */
   readonly stored: (fragments: readonly Fragment[]) => void;
   /** Called with the copies that this broker has written for other coordinators. */
-  readonly receivedCopies?: ((fragments: readonly Fragment[]) => void) | undefined;
+  readonly receivedCopies: (fragments: readonly Fragment[]) => void;
   /** The memory budget for data from other brokers, which is separate from that for agents. */
   readonly budget: ByteBudget;
   readonly retentionMs: () => number;
@@ -96,7 +96,7 @@ export interface ReplicationDeps {
   /** Called when the epoch changes. Data may have new owners then, so the cache of recent writes is no longer valid (R9). */
   readonly epochChanged: () => void;
   /** Whether this broker has more writes than it can store. Handoffs are then postponed. */
-  readonly isOverloaded?: () => boolean;
+  readonly isOverloaded: () => boolean;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
   readonly logger: Logger;
@@ -150,7 +150,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   /** Whether a delete was being applied at the last check of the store. */
   #wasDeleting = false;
   readonly #checkingStore: Recurring = new Recurring(() => this.#checkStore(), storePeriodMs);
-  readonly #lostData: LostData = () => this.#deps.losses?.ledger.ofData ?? [];
+  readonly #lostData: LostData = () => this.#deps.losses.ledger.ofData;
   readonly #keptFromMs = (): number => this.#deps.knownNow() - this.#deps.retentionMs() - blockMs;
   readonly #timedOut = (nodeId: string): void => this.#deps.cluster.peers.noteTimeout(nodeId);
   #storeProblem: string | undefined;
@@ -184,7 +184,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       clock,
       breathe: nextTurn,
       nextQueryTurn,
-      lostData: () => [...this.#lostData(), ...(deps.losses?.ledger.ofFormerStores ?? [])],
+      lostData: () => [...this.#lostData(), ...deps.losses.ledger.ofFormerStores],
     });
     this.#server = server;
     this.receiver = {
@@ -222,7 +222,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       { timeoutMs: writeTimeoutMs, retryDelayMs },
     );
     this.#catalogue = new UnionCatalogue({
-      lostCopyOf: (nodeId, extent) => lostCopyIn(this.#deps.losses?.ledger.open ?? [], nodeId, extent),
+      lostCopyOf: (nodeId, extent) => lostCopyIn(this.#deps.losses.ledger.open, nodeId, extent),
       isWorking: (id) => id === nodeId || cluster.peers.isHeard(id),
       nextQueryTurn,
       book,
@@ -466,7 +466,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     if (!isImpaired(nodeId)) return false;
     const mayBeAbsent = (id: string): boolean =>
       !cluster.peers.takesReports(id) ||
-      losses?.ledger.open.some(({ copies }) => copies.some(({ brokerId }) => brokerId === id)) === true;
+      losses.ledger.open.some(({ copies }) => copies.some(({ brokerId }) => brokerId === id));
     return skippedHolders(this.#rings.view.topology.allHolders(), isImpaired, mayBeAbsent).includes(nodeId);
   }
 
@@ -491,7 +491,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   async #begin(): Promise<void> {
     const { signal } = this.#stopped;
     await this.#rings.catchUp();
-    await this.#deps.losses?.checkForRollback?.(signal);
+    await this.#deps.losses.checkForRollback(signal);
     // `ClusterDeletes` logs a failure, and tries again.
     await this.applyDeletes().catch(() => {});
     while (!this.#rings.view.isInStep && !signal.aborted) await pause(retryDelayMs, signal);

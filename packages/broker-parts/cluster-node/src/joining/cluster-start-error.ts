@@ -8,13 +8,6 @@ export class ClusterStartError extends Error {
     super(message, options);
     this.fault = fault;
   }
-
-  /** Matches by name, so that `instanceof` also works when npm has installed two versions of this package. */
-  static override [Symbol.hasInstance](error: unknown): boolean {
-    return this === ClusterStartError
-      ? error instanceof Error && error.name === "ClusterStartError"
-      : super[Symbol.hasInstance](error);
-  }
 }
 
 /** Returns the fatal error for a broker that its cluster refuses. @param code - the code of the refusal */

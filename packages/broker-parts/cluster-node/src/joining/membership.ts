@@ -31,8 +31,7 @@ export interface MembershipDeps {
   readonly config: Pick<BrokerConfig, "access" | "cluster" | "dataDir" | "store">;
   readonly identity: IdentityFile;
   readonly scope: StoreScope;
-  /** Without it, `cluster.shardBucketMs` counts as set. */
-  readonly configuredRing?: ConfiguredRing | undefined;
+  readonly configuredRing: ConfiguredRing;
   /** What this broker reports of itself. */
   readonly facts: MemberFacts;
   readonly search: PeerSearch;
@@ -102,10 +101,9 @@ export class Membership {
 
   /** Forms the cluster, unless that was done before the last restart. */
   async form(): Promise<void> {
-    const { config, identity, scope, facts, log, propose, logger } = this.#deps;
+    const { config, configuredRing, identity, scope, facts, log, propose, logger } = this.#deps;
     const { copies: replicationFactor, shardBucketMs } = config.cluster;
     const { clusterId } = identity.identity;
-    const { configuredRing = config.cluster } = this.#deps;
     const shardByHost = scope === "local" && configuredRing.shardBucketMs === undefined;
     const zoneQuorum = scope === "local";
     await log.leaderKnown;

@@ -25,7 +25,7 @@ export interface ParticipationDeps {
   readonly options: () => BrokerConfig["cluster"];
   readonly identity: IdentityFile;
   readonly scope: StoreScope;
-  readonly configuredRing?: ConfiguredRing | undefined;
+  readonly configuredRing: ConfiguredRing;
   readonly version: string;
   readonly peerPort: number;
   readonly services: MemberServices;

@@ -28,7 +28,7 @@ const idleMax = 8;
 export class CallStreams {
   readonly #session: PeerSession;
   readonly #method: DescMethod;
-  /** The idle streams of each connection that has offered to reuse them. The next connection may lead to an earlier release. */
+  /** The idle streams of each connection that has offered to reuse them. */
   readonly #idle = new WeakMap<Http2Session, CallStream[]>();
 
   constructor(session: PeerSession, method: DescMethod) {

@@ -17,7 +17,7 @@ export interface EncodedCopies {
 
 /**
  * The slots that the receiver of one stream has confirmed. A fragment is sent with its labels and its slots until all of them are
- * confirmed, and then as slots alone. A broker of an earlier release confirms none, so it always gets labels. Columns also keep
+ * confirmed, and then as slots alone. A broker whose store has no dictionaries confirms none, so it always gets labels. Columns also keep
  * their labels, which are a small part of them.
  */
 export class SentSlots {

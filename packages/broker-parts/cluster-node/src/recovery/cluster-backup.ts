@@ -34,7 +34,6 @@ export class ClusterBackup {
     const { state, consensus } = this.#member;
     const { number, settings } = newestOf(consensus.sharedLog.open(configPart).state);
     const snapshot = await consensus.snapshot();
-    // The snapshot contains the settings too, but earlier releases read only the `settings` field.
     return encodeStateBackup({ state, snapshot, createdAtMs: Date.now(), ...(number > 0 && { settings }) });
   }
 

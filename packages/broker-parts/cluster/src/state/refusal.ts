@@ -37,11 +37,4 @@ export class ClusterRefusal extends Error {
     super(message);
     this.code = code;
   }
-
-  /** Matches by code, so that `instanceof` also works when npm has installed two versions of this package. */
-  static override [Symbol.hasInstance](error: unknown): boolean {
-    return this === ClusterRefusal
-      ? error instanceof Error && "code" in error && String(error.code).startsWith("CLUSTER_")
-      : super[Symbol.hasInstance](error);
-  }
 }

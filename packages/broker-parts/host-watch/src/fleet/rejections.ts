@@ -7,7 +7,7 @@ import type { HostPeerClient } from "../host-cluster.ts";
 
 /** Dependencies of {@link Rejections}. */
 export interface RejectionsDeps extends Peers<Pick<HostPeerClient, "listOwnRejections">> {
-  readonly log: () => Pick<RejectionLog, "entries" | "summary"> | undefined;
+  readonly log: () => Pick<RejectionLog, "entries" | "summary">;
 }
 
 const groupsMax = 200;
@@ -45,7 +45,7 @@ export class Rejections {
 
   #own(hostId: string, summarize: boolean): RejectionEntry[] {
     const log = this.#deps.log();
-    return limited((summarize ? log?.summary() : log?.entries(hostId || undefined)) ?? []);
+    return limited(summarize ? log.summary() : log.entries(hostId || undefined));
   }
 
   async #gather(

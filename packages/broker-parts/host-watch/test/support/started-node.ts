@@ -1,9 +1,10 @@
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { Clock } from "@mon/base";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
-import type { Intake } from "@mon/intake";
+import { type Intake, RejectionLog } from "@mon/intake";
 import { StoreSource } from "@mon/query";
 import { createLogger } from "@mon/runtime";
+import { hostsPart, LocalLog } from "@mon/shared-state/internal";
 import { MemoryStore } from "@mon/store";
 import { onTestFinished } from "vitest";
 import { TempDirectory } from "../../../../../tools/harness/temp-directory.ts";
@@ -42,12 +43,17 @@ export async function startedOn(
     config: configOf(...set),
     version: "0.1.0",
     cluster: undefined,
-    file,
+    log: new LocalLog(() => file).open(hostsPart),
+    rhythmFile: file && join(dirname(file), "host-rhythms.json"),
+    isReady: () => true,
     store,
     clock,
     // The history of hosts is not looked at here.
     intake: () =>
-      ({ native: { submit: async () => ({ refusals: [], rejections: [] }) } }) as unknown as Intake,
+      ({
+        rejected: new RejectionLog(Date.now),
+        native: { submit: async () => ({ refusals: [], rejections: [] }) },
+      }) as unknown as Intake,
     source: new StoreSource(store),
     liveness: { lastHeartbeatMs: () => 0 },
     draining: new AbortController().signal,

@@ -1,12 +1,12 @@
-import type { Clock } from "@mon/base";
 import { setImmediate as turn } from "node:timers/promises";
+import type { Clock } from "@mon/base";
 import {
   blockMs,
+  type CompleteStore,
   type Fragment,
   fragmentFromSamples,
   Kind,
   MemoryStore,
-  type CompleteStore,
   StoreError,
   type WriteFate,
 } from "@mon/store";
@@ -23,7 +23,7 @@ const hosts = ["web-1", "web-2", "db"];
 
 /**
  * The target recovers after this many refusals. A migration is only bound to finish once failures end: while more partitions fail
- * during each verification than the mirror can record (three in this simulation), it verifies everything again.
+ * during each verification than the repeater can record (three in this simulation), it verifies everything again.
  */
 const refusalsMax = 500;
 
@@ -165,7 +165,7 @@ export class SimulatedMigration {
     const first = this.#through(process, this.first, 0);
     const second = this.#through(process, this.second, weather.targetFailures);
     if (this.record?.phase === "switched") return "switched";
-    const store = new SwitchableStore(first, clock, { notedMax: 3, mirrorBytesMax: 200 });
+    const store = new SwitchableStore(first, clock, { notedMax: 3, repeaterBytesMax: 200 });
     const journal: MigrationJournal = {
       save: (record) =>
         process.step(async () => {

@@ -34,6 +34,8 @@ export class SimLosses implements ClusterLosses {
     return true;
   }
 
+  async checkForRollback(): Promise<void> {}
+
   async receive(records: string): Promise<string> {
     this.ledger.merge(records);
     await this.ledger.refresh();

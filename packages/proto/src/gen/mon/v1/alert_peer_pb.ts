@@ -420,7 +420,7 @@ export type SyncAlertsResponse = Message<"mon.v1.SyncAlertsResponse"> & {
   status?: AlertSenderStatus | undefined;
 
   /**
-   * Set together with the cursor, from version 0.4 on.
+   * Set together with the cursor.
    *
    * @generated from field: mon.v1.EvaluatorStatus evaluator = 5;
    */

@@ -243,14 +243,14 @@ export type HostSighting = Message<"mon.v1.HostSighting"> & {
   atMs: bigint;
 
   /**
-   * What its reports show; unspecified for other sources, and from older brokers.
+   * What its reports show; unspecified for other sources.
    *
    * @generated from field: mon.v1.HostKind kind = 8;
    */
   kind: HostKind;
 
   /**
-   * Where its samples come from; unspecified until a report shows it, and from older brokers.
+   * Where its samples come from; unspecified until a report shows it.
    *
    * @generated from field: mon.v1.HostOrigin origin = 9;
    */

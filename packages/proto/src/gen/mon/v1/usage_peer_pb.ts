@@ -112,7 +112,7 @@ export type ListUsageResponse = Message<"mon.v1.ListUsageResponse"> & {
   missing: string[];
 
   /**
-   * The part of the size that is compressed, in bytes. Earlier releases send none.
+   * The part of the size that is compressed, in bytes.
    *
    * @generated from field: repeated double packed_bytes = 9;
    */

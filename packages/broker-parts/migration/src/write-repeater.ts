@@ -2,11 +2,11 @@ import { type Appender, blockStart, type Fragment, type MetadataAppender, type W
 import { copyColumns, payloadBytesOf, writeFragments } from "@mon/store/internal";
 import { PartitionSet } from "./partition-set.ts";
 
-/** Where a mirror writes. */
-export type MirrorTarget = Appender & MetadataAppender;
+/** Where a repeater writes. */
+export type RepeaterTarget = Appender & MetadataAppender;
 
-/** Bounds of a mirror. */
-export interface MirrorOptions {
+/** Bounds of a repeater. */
+export interface WriteRepeaterOptions {
   /** Maximum bytes queued for the target. Partitions whose writes do not fit are noted, and copied later. */
   readonly bytesMax: number;
   /** Maximum partitions that are noted for a later copy. Beyond it, everything is verified again. */
@@ -28,9 +28,9 @@ type Item =
  * Repeats the source's writes on the target, in order and in the background, so that no caller waits for the target. If a write
  * fails or does not fit into the queue, its partition is added to `noted`, and the migration later copies it from the source.
  */
-export class Mirror {
-  readonly #target: MirrorTarget;
-  readonly #options: MirrorOptions;
+export class WriteRepeater {
+  readonly #target: RepeaterTarget;
+  readonly #options: WriteRepeaterOptions;
   #items: Item[] = [];
   #bytes = 0;
   #isPumping = false;
@@ -44,7 +44,7 @@ export class Mirror {
   /** Whether the target may lack the metadata of some host. */
   #isMetadataNoted = false;
 
-  constructor(target: MirrorTarget, options: MirrorOptions) {
+  constructor(target: RepeaterTarget, options: WriteRepeaterOptions) {
     this.#target = target;
     this.#options = options;
     this.noted = new PartitionSet(options.notedMax);
