@@ -1,5 +1,10 @@
-import { agreedCommandVersion, ClusterFsm, type ClusterState, encodeState } from "@mon/cluster";
-import { safeDefaultsSince } from "@mon/cluster/internal";
+import {
+  agreedCommandVersion,
+  ClusterFsm,
+  type ClusterState,
+  commandVersion,
+  encodeState,
+} from "@mon/cluster";
 import { type Entry, type FSM, FsmParts, type FsmSnapshot } from "@mon/raft";
 import {
   type AnyPart,
@@ -31,7 +36,7 @@ export class Agreement implements FSM<PartOutcome> {
   ) {
     for (const [index, { number }] of parts.entries())
       if (number !== index + 1) throw new RangeError(`expected part ${index + 1}, got ${number}`);
-    this.knownVersion = knownVersionOf(parts);
+    this.knownVersion = Math.max(commandVersion, ...parts.map(({ since }) => since));
     this.cluster = new ClusterFsm(cluster, this.knownVersion);
     this.#parts = parts;
     const machines = parts.map((part) => part.create((change) => changed?.(part, change)));
@@ -96,13 +101,6 @@ export class Agreement implements FSM<PartOutcome> {
     const known = this.#parts.filter(({ since }) => since <= agreed);
     return new FsmParts(this.#machines.slice(0, 1 + known.length));
   }
-}
-
-/** Each version includes all earlier ones, so a member that lacks a part knows only the versions before that part. */
-function knownVersionOf(parts: readonly AnyPart[]): number {
-  const lacking = replicatedParts[parts.length];
-  if (lacking !== undefined) return lacking.since - 1;
-  return Math.max(safeDefaultsSince, ...parts.map(({ since }) => since));
 }
 
 async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array, void> {

@@ -29,9 +29,9 @@ export interface RecoveryDeps {
   /** Prints text for the operator. */
   readonly say: (text: string) => void;
   /** Durably records that the new cluster lacks samples which only the lost brokers had. */
-  readonly recordLoss?: (loss: Loss) => void;
+  readonly recordLoss: (loss: Loss) => void;
   /** Returns a loss if the shared store may lack what it had at the time of a backup. */
-  readonly sharedStoreLoss?: (backupAtMs: number) => Promise<Loss | undefined>;
+  readonly sharedStoreLoss: (backupAtMs: number) => Promise<Loss | undefined>;
 }
 
 /** The options of a recovery. */
@@ -85,7 +85,7 @@ async function lossOf(
   const { scope, ring, members } = agreement.cluster.state;
   const nowMs = Date.now();
   // A broker that still has its data directory checks a shared store at each start.
-  if (scope !== "local") return last.index === 0 ? await deps.sharedStoreLoss?.(atMs ?? nowMs) : undefined;
+  if (scope !== "local") return last.index === 0 ? await deps.sharedStoreLoss(atMs ?? nowMs) : undefined;
   // The time of the old cluster's last write is unknown, so no backup of its samples can end this loss.
   if (last.index === 0)
     return lossWithoutCopies("the cluster was recovered from a backup", { ...allTime, endMs: nowMs });
@@ -110,7 +110,7 @@ async function continueAlone(deps: RecoveryDeps, lost: RecoverableState, isAgree
     say("\nNothing has changed. If the brokers that go will not return, run it with --yes.\n");
     return;
   }
-  if (loss !== undefined) deps.recordLoss?.(loss);
+  if (loss !== undefined) deps.recordLoss(loss);
   await createCluster(deps, lost);
   say(`\nDone. From now on, start ${nodeId} without --recover-cluster; others join it.\n`);
 }
