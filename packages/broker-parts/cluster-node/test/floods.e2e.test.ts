@@ -4,9 +4,10 @@ import { systemClock } from "@mon/base/node";
 import { ByteBudget, defaultBatcherOptions, Intake } from "@mon/intake";
 import { ReportSchema } from "@mon/proto";
 import { WatchHub } from "@mon/rpc";
-import { type Fragment, MemoryStore } from "@mon/store";
+import type { Fragment } from "@mon/store";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type Flooded, flood } from "../../../../tools/harness/flood.ts";
+import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
 import type { ClusterMember } from "../src/cluster-member.ts";
 import { Replication } from "../src/copies/replication.ts";
@@ -19,7 +20,7 @@ const startMs = Date.now() - 60_000;
 const hosts = Array.from({ length: 60 }, (_, i) => `web-${i}`);
 
 /** A slow store, so that flushes overlap. */
-class SlowStore extends MemoryStore {
+class SlowStore extends MemoryReplicaStore {
   override async write(fragments: readonly Fragment[]) {
     await delay(2);
     return await super.write(fragments);

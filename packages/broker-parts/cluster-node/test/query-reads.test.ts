@@ -7,6 +7,7 @@ import { WatchHub } from "@mon/rpc";
 import { fragmentFromSamples, type HostRuns, Kind, MemoryStore } from "@mon/store";
 import { expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
+import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
 import { Replication } from "../src/copies/replication.ts";
 import { PeerGate } from "../src/peers/peer-gate.ts";
 import { healthyBroker } from "./support/replication-deps.ts";
@@ -30,7 +31,7 @@ const gate = new PeerGate({ state: () => state, isSecure: false, audit: { refuse
 /** Two brokers, each with a store of its own; calls are noted by name. */
 class Pair implements AsyncDisposable {
   readonly calls: string[] = [];
-  readonly stores = { a: new MemoryStore(), b: new MemoryStore() };
+  readonly stores = { a: new MemoryReplicaStore(), b: new MemoryReplicaStore() };
   readonly brokers = { a: this.#broker("a", "b"), b: this.#broker("b", "a") };
 
   async start(): Promise<void> {

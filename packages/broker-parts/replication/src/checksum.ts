@@ -13,7 +13,7 @@ export async function partitionChecksum(
   { hostId, blockStartMs }: Partition,
   breathe?: () => Promise<void>,
 ): Promise<string> {
-  const cached = await store.cachedChecksum?.({ hostId, blockStartMs }, breathe);
+  const cached = await store.cachedChecksum({ hostId, blockStartMs }, breathe);
   if (cached !== undefined) return cached;
   const sum = new FoldedSum();
   const request = { hostId, startMs: blockStartMs, endMs: blockStartMs + blockMs - 1 };

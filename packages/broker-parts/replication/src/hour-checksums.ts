@@ -20,11 +20,11 @@ export async function* hourChecksums(
   let hourMs = Number.NaN;
   const endHour = async (): Promise<HourChecksum> => {
     const partitions = hostIds.length;
-    const checksums = await store.checksums?.({
+    const checksums = await store.checksums({
       hostIds: hostIds.splice(0),
       boundsMs: [hourMs, hourMs + blockMs],
     });
-    if (checksums === undefined || checksums.includes(unknownChecksum)) return [hourMs, unknownChecksum];
+    if (checksums.includes(unknownChecksum)) return [hourMs, unknownChecksum];
     return [
       hourMs,
       BigInt.asUintN(

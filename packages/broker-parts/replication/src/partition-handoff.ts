@@ -177,7 +177,7 @@ export class PartitionHandoff {
     signal: AbortSignal | undefined,
   ): Promise<Partition[]> {
     const { book, store, clock } = this.#deps;
-    await store.flushPartitions?.(partitions).catch((error: unknown) => {
+    await store.flushPartitions(partitions).catch((error: unknown) => {
       // The owners get their copies even while this store cannot be written to.
       if (!(error instanceof StoreError)) throw error;
     });

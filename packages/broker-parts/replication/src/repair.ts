@@ -166,7 +166,7 @@ export class Repair {
     const { book, nodeId, store, audit } = this.#deps;
     const { rings, epoch, topology } = book;
     const { placements } = topology;
-    const parts = [...(store.damagedParts?.() ?? []), ...(audit?.formerStores() ?? [])];
+    const parts = [...store.damagedParts(), ...(audit?.formerStores() ?? [])];
     if (rings.change !== undefined && audit !== undefined && parts.length > 0) {
       // A damaged partition cannot be pulled, so the hand-over would wait forever for the readable rest.
       await audit.checkChange(rings);

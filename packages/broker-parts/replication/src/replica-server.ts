@@ -180,7 +180,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     request: HourChecksumsRequest,
   ): Promise<PeerReply<readonly HourChecksum[] | undefined>> {
     const refusal = await this.#refusal(request.epoch, false);
-    if (refusal !== undefined || this.#store.checksums === undefined) return refusal ?? this.#ok(undefined);
+    if (refusal !== undefined) return refusal;
     const { forWrites } = this.#book.topology;
     const isWanted = ({ hostId, blockStartMs }: Partition): boolean =>
       forWrites.owners(hostId, blockStartMs).includes(request.owner);
@@ -197,7 +197,7 @@ export class ReplicaServer implements Peer, ReadPeer {
       ...range,
       startMs: range.startMs - blockMs + 1,
     }));
-    return refusal ?? this.#ok([...(this.#store.losses?.() ?? []), ...recorded]);
+    return refusal ?? this.#ok([...this.#store.losses(), ...recorded]);
   }
 
   async pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>> {

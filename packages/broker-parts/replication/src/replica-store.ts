@@ -34,18 +34,18 @@ export interface ReplicaStore extends Appender, Querier, HostReader {
    */
   removePieces(partition: Partition, names: readonly PieceName[]): Promise<Removal>;
   /** Flushes partitions so that their pieces get their final content ids. It is called before pieces are listed for removal. */
-  flushPartitions?(partitions: readonly Partition[]): Promise<void>;
+  flushPartitions(partitions: readonly Partition[]): Promise<void>;
   /** Returns the result of `partitionChecksum`, if the store can provide it more cheaply. */
-  cachedChecksum?(partition: Partition, breathe?: () => Promise<void>): Promise<string | undefined>;
+  cachedChecksum(partition: Partition, breathe?: () => Promise<void>): Promise<string | undefined>;
   /**
    * Returns, for each host, one checksum for each period, without decoding samples. They cover every write that has finished before the
    * call. Two stores with equal checksums have the same samples, unless both are `unknownChecksum`.
    */
-  checksums?(request: ChecksumRequest): Promise<BigUint64Array>;
+  checksums(request: ChecksumRequest): Promise<BigUint64Array>;
   /** The partitions that start in these ranges may lack samples, because of damage. */
-  losses?(): readonly TimeRange[];
+  losses(): readonly TimeRange[];
   /** Lists the damaged parts of the store that other copies can replace. */
-  damagedParts?(): readonly DamagedPart[];
+  damagedParts(): readonly DamagedPart[];
 }
 
 /** Reads the readable pieces of a partition. Corrupt pieces are treated as missing, so they are copied again. */

@@ -1,5 +1,6 @@
-import { blockMs, MemoryStore, type Partition } from "@mon/store";
+import { blockMs, type Partition } from "@mon/store";
 import { expect, it } from "vitest";
+import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
 import { Placement } from "../src/index.ts";
 import { ForeignPartitions } from "../src/internal.ts";
 import { partitionOf } from "./sim/sim-store.ts";
@@ -12,7 +13,7 @@ const { true: owned = [], false: others = [] } = Object.groupBy(
 );
 
 async function setUp() {
-  const store = new MemoryStore();
+  const store = new MemoryReplicaStore();
   await store.open();
   const visited: Partition[] = [];
   const hooks = { afterListing: async () => {} };

@@ -1,7 +1,8 @@
 import { sleep } from "@mon/base";
-import { blockMs, blockStart, fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
+import { blockMs, blockStart, fragmentFromSamples, Kind } from "@mon/store";
 import { expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
+import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
 import { partitionChecksum, Repair } from "../src/index.ts";
 import { partitionOf } from "./sim/sim-store.ts";
 import { atMs, Bench, report, ringsOf } from "./support.ts";
@@ -130,7 +131,7 @@ it("R26: a checksum is of what readers see, however it is packed", async () => {
     flags,
   });
   const checksum = async (...fragments: ReturnType<typeof report>[]): Promise<string> => {
-    await using store = new MemoryStore();
+    await using store = new MemoryReplicaStore();
     await store.open();
     await store.write(fragments);
     return await partitionChecksum(store, partitionOf(fragments[0]!));

@@ -1,7 +1,8 @@
-import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
+import { fragmentFromSamples, Kind } from "@mon/store";
 import { expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { LoopClock } from "../../../../tools/harness/loop-clock.ts";
+import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
 import {
   type CataloguePeer,
   CatalogueServer,
@@ -29,7 +30,7 @@ function report(hostId: string, timestampMs: number, values: Record<string, numb
 async function members(has: Record<string, ReturnType<typeof report>[]>, rings: Rings) {
   const peers = new Map<string, CataloguePeer>();
   for (const [nodeId, fragments] of Object.entries(has)) {
-    const store = new MemoryStore();
+    const store = new MemoryReplicaStore();
     await store.open();
     await store.write(fragments);
     const server = new ReplicaServer({ store, book: new RingView(rings), clock });
@@ -84,7 +85,7 @@ it("R23: names the targets of all members once, unless a member can only list se
     labels: [{ name: "instance", value: `${hostId}:${port}` }],
   });
   const give = (nodeId: string, ...targets: ReturnType<typeof target>[]) => {
-    const store = Object.assign(new MemoryStore(), { targets: async () => targets });
+    const store = Object.assign(new MemoryReplicaStore(), { targets: async () => targets });
     const server = new ReplicaServer({ store, book: new RingView(abc), clock });
     server.serve();
     peers.set(nodeId, new CatalogueServer({ store, server }));
@@ -103,7 +104,7 @@ it("R23: names the targets of all members once, unless a member can only list se
 
 it("R23: merges label values from indexes with those from lists of series, and names absent members", async () => {
   const { catalogue, complain, missing, peers } = await members(spread, abc);
-  const store = Object.assign(new MemoryStore(), { labelValues: async () => ["up", "indexed"] });
+  const store = Object.assign(new MemoryReplicaStore(), { labelValues: async () => ["up", "indexed"] });
   const server = new ReplicaServer({ store, book: new RingView(abc), clock });
   server.serve();
   const indexed = new CatalogueServer({ store, server });

@@ -10,6 +10,7 @@ import {
 import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../../tools/bench/random.ts";
 import { collect } from "../../../../tools/harness/collect.ts";
+import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
 import {
   type ReadPeer,
   ReplicaServer,
@@ -28,7 +29,7 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
   const bench = new Bench("a", rings);
   const { clock, book } = bench.broker("a");
   const members = [..."abc"].map((nodeId) => {
-    const [store, view] = [new MemoryStore(), new RingView(rings)];
+    const [store, view] = [new MemoryReplicaStore(), new RingView(rings)];
     const server = new ReplicaServer({ store, book: view, clock });
     server.serve();
     return { nodeId, store, view, server };

@@ -55,6 +55,6 @@ export async function surveyStore(
     for (const target of targets) found.addTarget(target.hostId, target);
   }
   if (found.byHost.size > hostsMax) return undefined;
-  const checksums = await store.checksums?.({ hostIds: [...found.byHost.keys()], boundsMs, signal });
-  return checksums && { hosts: [...found.byHost], checksums };
+  const checksums = await store.checksums({ hostIds: [...found.byHost.keys()], boundsMs, signal });
+  return { hosts: [...found.byHost], checksums };
 }

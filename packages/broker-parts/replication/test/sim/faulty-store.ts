@@ -104,7 +104,7 @@ export class FaultyStore extends SimStore {
     this.#assertReadable(partition);
   }
 
-  losses(): TimeRange[] {
+  override losses(): TimeRange[] {
     return this.#found.map(({ starts }) => starts);
   }
 
@@ -117,7 +117,7 @@ export class FaultyStore extends SimStore {
     this.#lost = this.#lost.filter(({ loss }) => loss.id !== id);
   }
 
-  damagedParts(): DamagedPart[] {
+  override damagedParts(): DamagedPart[] {
     return this.#found.map((lost) => ({
       name: lost.loss.id,
       lossId: lost.loss.id,

@@ -14,10 +14,12 @@ import {
   type ReadRequest,
   type SampleSelector,
   type SeriesSelector,
+  type TimeRange,
   type WriteFate,
 } from "@mon/store";
 import {
   ColumnBuilder,
+  type DamagedPart,
   type DeleteMark,
   DeletionFilter,
   fragmentsOfColumns,
@@ -161,6 +163,18 @@ export class SimStore implements ReplicaStore, MarkedStore {
 
   read(request: ReadRequest): AsyncIterable<ColumnSlice> {
     return this.#memory.read(request);
+  }
+
+  async flushPartitions(): Promise<void> {}
+
+  async cachedChecksum(): Promise<undefined> {}
+
+  losses(): TimeRange[] {
+    return [];
+  }
+
+  damagedParts(): DamagedPart[] {
+    return [];
   }
 
   series(selector: SeriesSelector): AsyncIterable<HostSeries> {

@@ -1,0 +1,22 @@
+import { MemoryStore, type TimeRange } from "@mon/store";
+import type { DamagedPart } from "@mon/store/driver";
+import { type ChecksumRequest, unknownChecksum } from "@mon/store/internal";
+
+/** A store in memory with the members that replication needs. It knows no checksums, and is never damaged. */
+export class MemoryReplicaStore extends MemoryStore {
+  async flushPartitions(): Promise<void> {}
+
+  async cachedChecksum(): Promise<undefined> {}
+
+  async checksums({ hostIds, boundsMs }: ChecksumRequest): Promise<BigUint64Array> {
+    return new BigUint64Array(hostIds.length * (boundsMs.length - 1)).fill(unknownChecksum);
+  }
+
+  losses(): TimeRange[] {
+    return [];
+  }
+
+  damagedParts(): DamagedPart[] {
+    return [];
+  }
+}
