@@ -123,7 +123,7 @@ it("a migration waits for reports on their way to its source, and loses none bef
   const { migrations, moving } = migrationsOf(temp.path, undefined, stores, undefined, writeTo);
   const before = submit("before");
   await migrations.start(toA);
-  expect(migrations.store.mirror).toBeUndefined();
+  expect(migrations.store.repeater).toBeUndefined();
   isWritten.resolve();
   expect((await before).samplesStored).toBe(1);
   await expect.poll(() => moving).toEqual([true, false]);
@@ -152,7 +152,7 @@ it("a migration that is begun while the last one lets go of its target is refuse
   const stores = { memory: await opened(new MemoryStore()), "redis://a:1": target };
   const { migrations, moving } = migrationsOf(temp.path, undefined, stores);
   await migrations.start(toA);
-  await expect.poll(() => migrations.store.mirror).toBeUndefined();
+  await expect.poll(() => migrations.store.repeater).toBeUndefined();
   target.importPartition = () => new Promise(() => {});
   await expect(migrations.start(toA)).rejects.toThrow(/under way already/);
   closing.resolve();
