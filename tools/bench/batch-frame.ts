@@ -1,4 +1,5 @@
-import { frameHeadBytes, grpcFrame } from "@mon/proto/frames";
+import { frameHeadBytes } from "@mon/base/internal";
+import { grpcFrame } from "@mon/proto/frames";
 import { hostDigits, type ReportTemplate, valueRows } from "./corpus.ts";
 import type { HostCycle } from "./host-cycle.ts";
 import type { Batch } from "./lane.ts";

@@ -1,5 +1,5 @@
-import { encodeSamples, Kind, type Label } from "@mon/store";
-import { tag } from "@mon/store/driver";
+import { Kind, type Label } from "@mon/store";
+import { encodeSamples, tag } from "@mon/store/internal";
 import { createRandom } from "./random.ts";
 
 /** The distribution of a metric's values, which determines how well a store can compress them. */

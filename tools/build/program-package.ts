@@ -6,6 +6,7 @@ import { readManifest } from "../checks/workspace.ts";
 import { withAbsoluteLinks } from "./absolute-links.ts";
 import { billOfMaterials } from "./bill-of-materials.ts";
 import { commonJsNames, requiredBuiltins } from "./bundling.ts";
+import { directImports } from "./direct-imports.ts";
 import { stampedVersion } from "./stamped-version.ts";
 
 const root = path.resolve(import.meta.dirname, "../..");
@@ -140,7 +141,7 @@ async function bundle({ plugins = [], ...options }: BuildOptions): Promise<Set<s
     lineLimit: 200,
     legalComments: "none",
     banner: { js: commonJsNames },
-    plugins: [requiredBuiltins, stampedVersion(root), ...plugins],
+    plugins: [requiredBuiltins, stampedVersion(root), directImports, ...plugins],
     logLevel: "warning",
     ...options,
     metafile: true,

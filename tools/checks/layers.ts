@@ -117,8 +117,8 @@ const optionChecks = [
 
 /** `@mon/base` is core, but this subpath of it, with the folder of the same name, belongs to the layer runtime. */
 const baseOnNode = {
-  specifiers: ["@mon/base/node", "@mon/base/internal"],
-  files: /^packages\/support\/base\/src\/(node|internal)(\.ts$|\/)/,
+  specifier: "@mon/base/node",
+  files: /^packages\/support\/base\/src\/node(\.ts$|\/)/,
 };
 
 /**
@@ -233,7 +233,7 @@ function layerViolations(
 ): string[] {
   const isPure = isPureLayer(layer);
   const target = specifier.startsWith(".") ? path.posix.join(path.posix.dirname(file.path), specifier) : "";
-  if (isPure && (baseOnNode.specifiers.includes(specifier) || baseOnNode.files.test(target)))
+  if (isPure && (specifier === baseOnNode.specifier || baseOnNode.files.test(target)))
     return [`${file.path}: imports ${specifier}: ${layer} may not import runtime`];
   if (specifier.startsWith(".") || layer === "app") {
     const app = byName.get(packageOf(specifier));

@@ -45,7 +45,7 @@ export function siblingRange(version: string): string {
 
 /** Returns a package's subpaths without `./internal`, which is only for its siblings and is not part of the API. */
 export function publicSubpaths({ exports = {} }: Manifest): string[] {
-  return Object.keys(exports).filter((subpath) => !subpath.startsWith("./internal"));
+  return Object.keys(exports).filter((subpath) => subpath !== "./internal");
 }
 
 /** Returns the source file of a subpath, relative to its package. */
@@ -128,6 +128,12 @@ function packageViolations(folder: string, manifest: Manifest): string[] {
       const wanted = JSON.stringify(manifest.private ? sourceOf(subpath) : publishedTargets(subpath));
       return JSON.stringify(target) === wanted ? [] : [`expected exports["${subpath}"] to be ${wanted}`];
     }),
+    Object.keys(manifest.exports ?? {})
+      .filter((subpath) => subpath.startsWith("./internal") && (manifest.private || subpath !== "./internal"))
+      .map(
+        (subpath) =>
+          `expected no export "${subpath}": only a published package has "./internal", and only one`,
+      ),
     manifest.private ? privateViolations(folder, manifest) : publishedViolations(folder, manifest),
   ].flat();
 }
@@ -162,8 +168,11 @@ function publishedViolations(folder: string, manifest: Manifest): string[] {
     ["dist", "src"]
       .filter((name) => !manifest.files?.includes(name))
       .map((name) => `expected ${name} in files`),
-    (manifest.exports?.["."] ?? manifest.exports?.["./internal"]) === undefined
-      ? ['expected an export "."']
+    // `@mon/base` keeps its I/O apart, so that core packages cannot import it.
+    folder.startsWith("packages/support/") &&
+    manifest.name !== "@mon/base" &&
+    publicSubpaths(manifest).length > 0
+      ? ['a support package has no API: expected only the export "./internal"']
       : [],
   ].flat();
 }

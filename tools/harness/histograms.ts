@@ -6,7 +6,7 @@ import {
   histogramRuns,
   ResetHint,
 } from "@mon/promql/histograms";
-import { splitIntoParts } from "@mon/promql/internal-parts";
+import { splitIntoParts } from "@mon/promql/internal";
 import type { SampleInput } from "@mon/store";
 import { partLabel } from "@mon/store/internal";
 import fc from "fast-check";

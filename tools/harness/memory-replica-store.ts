@@ -1,5 +1,5 @@
 import { MemoryStore, type TimeRange } from "@mon/store";
-import type { DamagedPart } from "@mon/store/driver";
+import type { DamagedPart } from "@mon/store/internal";
 import { type ChecksumRequest, unknownChecksum } from "@mon/store/internal";
 
 /** A store in memory with the members that replication needs. It knows no checksums, and is never damaged. */

@@ -1,8 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { StoreScope } from "@mon/cluster";
-import { IdentityFile, readPeerTls } from "@mon/cluster-node";
-import { ClusterMember } from "@mon/cluster-node/internal";
+import { ClusterMember, IdentityFile, readPeerTls } from "@mon/cluster-node";
 import type { ClusterMemberDeps } from "@mon/cluster-node/member";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import type { AuditEntry } from "@mon/rpc";

@@ -110,8 +110,8 @@ function missingSchemas(cwd: string): string[] {
 /** Imports each subpath of a file in a process of its own, so that none relies on what another has loaded. */
 async function checkImports(file: string, cwd: string): Promise<void> {
   for (const [subpath, values] of declaredValues(file)) {
-    // Siblings may need only types from `/internal`, and the settings of an HTTP client are only types.
-    const needsValues = !subpath.endsWith("/internal") && subpath !== "@mon/config-file/http";
+    // Siblings may need only types from `/internal`.
+    const needsValues = !subpath.endsWith("/internal");
     const script = `import * as module from ${JSON.stringify(subpath)};
       const missing = ${JSON.stringify(values)}.filter((name) => !(name in module));
       if (missing.length > 0) throw new Error("declared as values, and not there: " + missing);

@@ -48,6 +48,7 @@ test.each<[string, Partial<Manifest>, string]>([
   ["no script", { scripts: {} }, "expected a script test"],
   ["a tarball without its build", { scripts: {} }, "expected the script prepack"],
   ["a script that nx does not run", { nx: {} }, "expected nx.targets.test.command"],
+  ["a second internal subpath", { exports: { "./internal-ha": {} } }, 'expected no export "./internal-ha"'],
   ["a private package", { private: true }, "expected no private"],
   [
     "types after default",
@@ -92,6 +93,10 @@ test("a range that admits an older sibling is caught, and a release raises it", 
   const raised = withSiblingRanges(outdated, new Map([["@mon/b", "0.3.0"]]));
   expect(raised).toEqual({ ...good, dependencies: { "@mon/b": "~0.3.0", yaml: "2.0.0" } });
   expect(found(raised)).toEqual([]);
+});
+
+test("a published support package with an API is caught", () => {
+  expect(violations(good, "packages/support/ring")).toContainEqual(expect.stringContaining("has no API"));
 });
 
 test("a broker part is private, has no version, and exports its sources", () => {

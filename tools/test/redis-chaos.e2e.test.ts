@@ -1,4 +1,4 @@
-import type { RedisLayout } from "@mon/redis-store";
+import type { RedisLayout } from "@mon/redis-store/internal";
 import { afterAll, expect, it } from "vitest";
 import { failureOf, type RoundResult, runRound } from "../chaos/redis/round.ts";
 import { type ScenarioName, scenarios, scenariosOf } from "../chaos/redis/scenario.ts";

@@ -2,7 +2,8 @@
 
 import { steadyClock as clock } from "@mon/base/node";
 import { ChunkMaker, LevelStore } from "@mon/level-store";
-import { hostLabels, type QueryRange, queryRange, type SeriesSource, type SeriesValues } from "@mon/promql";
+import { type QueryRange, queryRange, type SeriesSource, type SeriesValues } from "@mon/promql";
+import { hostLabels } from "@mon/promql/internal";
 import { ReplicaServer, RingView, UnionReader } from "@mon/replication";
 import {
   blockStart,
@@ -13,9 +14,9 @@ import {
   MemoryStore,
   type MetricStore,
   type SampleSelector,
-  samplesIn,
   selectSamples,
 } from "@mon/store";
+import { samplesIn } from "@mon/store/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { createRandom } from "../bench/random.ts";
 import { seededCount } from "../harness/seeded-count.ts";

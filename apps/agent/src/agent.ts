@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { arch, cpus, release, type } from "node:os";
-import type { AckDurability, MonClient, ReportInput } from "@mon/client";
+import type { MonClient, ReportInput } from "@mon/client";
+import type { AckDurability } from "@mon/client/internal";
 import { reportBytes } from "@mon/client/internal";
 import { Reason } from "@mon/proto";
 import type { Logger } from "pino";

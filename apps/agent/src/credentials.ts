@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import type { ClientOptions } from "@mon/client";
-import { EncodingError, pemOf, textOf } from "@mon/config-file/text";
+import { EncodingError, pemOf, textOf } from "@mon/config-file/internal";
 import type { Settings } from "./settings.ts";
 
 /** The client options with which the agent authenticates itself and verifies its brokers. */

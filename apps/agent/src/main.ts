@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { isInvalidDocument } from "@mon/base/internal-errors";
+import { isInvalidDocument } from "@mon/base/internal";
 import "./footprint.ts";
 import "./jitless.ts";
 import { constants } from "node:os";

@@ -1,9 +1,7 @@
 import { isIP } from "node:net";
 import { hostname } from "node:os";
-import { parseDuration } from "@mon/base";
-import { isLocalAddress } from "@mon/base/address";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { type AckDurability, resolveOptions } from "@mon/client";
+import { InvalidInputError, isLocalAddress, parseDuration } from "@mon/base/internal";
+import { type AckDurability, resolveOptions } from "@mon/client/internal";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import type { BeaconGroup } from "./beacon.ts";
 import { type CollectorName, collectorNames } from "./collector.ts";

@@ -1,4 +1,4 @@
-import { GroupTable } from "@mon/host-watch/internal";
+import { GroupTable } from "@mon/host-watch";
 import { targetOf } from "@mon/prometheus-config";
 import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { sharedIdOf } from "../src/scrape/group/identity.ts";

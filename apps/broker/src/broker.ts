@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { createEnrollPeerService } from "@mon/cluster-node";
-import { EnrollPeerService } from "@mon/proto";
+import { EnrollPeerService } from "@mon/proto/internal";
 import type { Fragment, WriteFate } from "@mon/store";
 import type { BrokerDeps } from "./compose/context.ts";
 import { type BrokerParts, composeBroker } from "./compose.ts";

@@ -1,6 +1,7 @@
 import { unwatchFile, watchFile } from "node:fs";
 import { type PeerTls, readPeerTls } from "@mon/cluster-node";
-import { type BrokerConfig, ConfigError } from "@mon/config";
+import type { BrokerConfig } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import type { Logger } from "@mon/runtime";
 import type { TlsFiles } from "@mon/server";
 import { readTlsFiles } from "./tls-files.ts";

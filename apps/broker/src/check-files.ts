@@ -1,11 +1,12 @@
 import { accessSync, constants } from "node:fs";
 import { checkAlertFiles, checkAlertsConfig } from "@mon/alert-node";
 import { readPeerTls } from "@mon/cluster-node";
-import { type BrokerConfig, ConfigError, type ConfigProblem, type LoadedConfig } from "@mon/config";
-import { AddressChooser, type HostFileProblem, readHostFile } from "@mon/hostmgr-node";
+import type { BrokerConfig, LoadedConfig } from "@mon/config";
+import { ConfigError, type ConfigProblem } from "@mon/config-file/internal";
+import { AddressChooser } from "@mon/hostmgr-node";
+import { type HostFileProblem, readHostFile } from "@mon/hostmgr-node/internal";
 import { readNamed, readPem } from "@mon/runtime";
-import { redisServersOptions } from "@mon/store-node";
-import { checkRetentionRules } from "@mon/store-node/internal";
+import { checkRetentionRules, redisServersOptions } from "@mon/store-node";
 import { readAuthority } from "./authority-files.ts";
 import { readPrometheusFile } from "./prometheus-file.ts";
 import { readTlsFiles } from "./tls-files.ts";

@@ -8,7 +8,7 @@ import {
   listFlags,
   loadConfig,
 } from "@mon/config";
-import { textOf } from "@mon/config-file/text";
+import { textOf } from "@mon/config-file/internal";
 import { assertScanRanges, CheckRules } from "@mon/host-watch";
 import { readNamed } from "@mon/runtime";
 import { Command, type OptionValues } from "commander";

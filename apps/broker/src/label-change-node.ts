@@ -3,7 +3,7 @@ import { classicHistogramBounds } from "@mon/otlp";
 import type { QuerySource } from "@mon/query";
 import { openSeries } from "@mon/query-node";
 import type { Logger } from "@mon/runtime";
-import type { LabelChange, OpenPart } from "@mon/shared-state/internal";
+import type { LabelChange, OpenPart } from "@mon/shared-state";
 
 interface LabelChangeDeps {
   readonly part: OpenPart<LabelChange | undefined, LabelChange>;

@@ -2,27 +2,27 @@
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { checkAlertRouting } from "@mon/alert-node";
-import { isNewerVersion } from "@mon/base";
-import { formatHostAndPort } from "@mon/base/address";
-import { restrictDirectory } from "@mon/base/internal";
-import { systemClock } from "@mon/base/node";
+import { formatHostAndPort, isNewerVersion } from "@mon/base/internal";
+import { restrictDirectory, systemClock } from "@mon/base/node";
 import { originOf } from "@mon/cluster";
 import { ClusterStartError, configuredRing, IdentityFile, readPeerTls } from "@mon/cluster-node";
-import { type BrokerConfig, ConfigError, printConfig } from "@mon/config";
+import { type BrokerConfig, printConfig } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import { LocalConfig } from "@mon/config-node";
-import { RaftError } from "@mon/raft/storage";
+import { RaftError } from "@mon/raft";
 import { AuditLog } from "@mon/rpc";
 import { auditLogger, createLogger, type Logger, memoryLimitBytes, setLogLevel } from "@mon/runtime";
-import { loadPromql, Page } from "@mon/server";
-import { OwnAgent } from "@mon/server/internal";
+import { loadPromql, OwnAgent, Page } from "@mon/server";
 import { StoreError } from "@mon/store";
-import { type CreatedStore, createStore, Migrations } from "@mon/store-node";
 import {
+  type CreatedStore,
   checkRedis,
   checkRetentionRules,
+  createStore,
+  Migrations,
   recordLossOffline,
   sharedStoreLoss,
-} from "@mon/store-node/internal";
+} from "@mon/store-node";
 import { readAuthority } from "./authority-files.ts";
 import { Broker } from "./broker.ts";
 import { Certificates } from "./certificates.ts";

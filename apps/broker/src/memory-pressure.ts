@@ -1,5 +1,4 @@
-import { memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
-import { alignedInterval } from "@mon/runtime/internal";
+import { alignedInterval, memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
 import { beginReturningCollection } from "./garbage-collection.ts";
 
 /** The process is under pressure above this fraction of its memory limit. The rest is for peaks and the page cache. */

@@ -1,7 +1,8 @@
 import type { AlertmanagerEndpoint, PrometheusSettings } from "@mon/alert-node";
-import { isInvalidDocument } from "@mon/base/internal-errors";
+import { isInvalidDocument } from "@mon/base/internal";
 import { systemClock } from "@mon/base/node";
-import { type AlertsConfig, ConfigError } from "@mon/config";
+import type { AlertsConfig } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import { createTargetSource } from "@mon/hostmgr-node/targets";
 import {
   type AlertmanagerSet,

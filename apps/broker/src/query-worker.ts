@@ -2,7 +2,7 @@
 import { getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { SnapshotReader } from "@mon/level-store/internal";
-import { WorkerServer } from "@mon/query-node/internal-engine";
+import { WorkerServer } from "@mon/query-node";
 
 /** A thread with this much more niceness gets a third of the CPU time of one that it competes with. */
 const addedNiceness = 5;

@@ -4,6 +4,7 @@ import type { DescMessage, DescMethod, DescService } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
 import * as mon from "@mon/proto";
 import * as grpc from "@mon/proto/grpc";
+import * as internal from "@mon/proto/internal";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
@@ -23,7 +24,7 @@ const workMsMax = 1_000;
 const batches: readonly DescMessage[] = [mon.ReportRequestSchema, mon.PushRequestSchema];
 
 /** Every method of the contract, so that new ones are called, too. */
-const methods: readonly DescMethod[] = [mon, grpc]
+const methods: readonly DescMethod[] = [mon, internal, grpc]
   .flatMap((module): unknown[] => Object.values(module))
   .filter(
     (value): value is DescService => (value as { readonly kind?: string } | undefined)?.kind === "service",

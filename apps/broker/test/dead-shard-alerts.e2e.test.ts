@@ -1,4 +1,4 @@
-import { slotOf } from "@mon/redis-store";
+import { slotOf } from "@mon/redis-store/internal";
 import { expect, it } from "vitest";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";

@@ -4,7 +4,7 @@ import { request } from "node:https";
 import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@mon/proto";
-import { MetricsService } from "@mon/proto/otlp";
+import { MetricsService } from "@mon/proto/internal";
 import { expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";

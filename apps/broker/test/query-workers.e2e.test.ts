@@ -5,11 +5,17 @@ import { text as textOf } from "node:stream/consumers";
 import type { Worker } from "node:worker_threads";
 import { LevelStore } from "@mon/level-store";
 import { StoreSource } from "@mon/query";
-import { openSeries, type StoredSeries } from "@mon/query-node";
-import { evaluateRule, QueryRunner } from "@mon/query-node/internal";
-import { dispatcherOf, evaluateTask } from "@mon/query-node/internal-engine";
+import {
+  dispatcherOf,
+  evaluateRule,
+  evaluateTask,
+  openSeries,
+  QueryRunner,
+  type StoredSeries,
+} from "@mon/query-node";
 import { ConcurrencyLimiter } from "@mon/rpc";
-import { type CompleteStore, fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
+import { fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
+import type { CompleteStore } from "@mon/store/internal";
 import fc from "fast-check";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { histogramOf, partSamples } from "../../../tools/harness/histograms.ts";

@@ -1,7 +1,7 @@
 import { connect } from "node:net";
 import { createClient } from "@connectrpc/connect";
 import { AccessRole, BrokerState, FindingSeverity, FleetService, ImportService } from "@mon/proto";
-import { MetricsService } from "@mon/proto/otlp";
+import { MetricsService } from "@mon/proto/internal";
 import { describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";

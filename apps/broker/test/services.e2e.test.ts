@@ -25,7 +25,8 @@ import {
   HealthCheckResponse_ServingStatus as ServingStatus,
 } from "@mon/proto/grpc";
 import { ConcurrencyLimiter, WatchHub } from "@mon/rpc";
-import { encodeSamples, type Fragment } from "@mon/store";
+import type { Fragment } from "@mon/store";
+import { encodeSamples } from "@mon/store/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { AsyncQueue } from "../../../tools/harness/async-queue.ts";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";

@@ -6,7 +6,7 @@ import {
   type ExportMetricsServiceRequest,
   ExportMetricsServiceRequestSchema,
   MetricsService,
-} from "@mon/proto/otlp";
+} from "@mon/proto/internal";
 import { expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";

@@ -9,7 +9,7 @@ import { json } from "node:stream/consumers";
 import { fromJson, toJsonString } from "@bufbuild/protobuf";
 import { createClient } from "@connectrpc/connect";
 import { ReportSchema } from "@mon/proto";
-import { ExportMetricsServiceRequestSchema, MetricsService } from "@mon/proto/otlp";
+import { ExportMetricsServiceRequestSchema, MetricsService } from "@mon/proto/internal";
 import { expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { collect } from "../../../tools/harness/collect.ts";

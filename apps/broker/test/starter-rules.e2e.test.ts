@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createClient } from "@mon/client";
-import { noInstance } from "@mon/store";
+import { noInstance } from "@mon/store/internal";
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { hasAlertmanager, startAlertmanager } from "../../../tools/harness/alertmanager.ts";

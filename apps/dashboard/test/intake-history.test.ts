@@ -1,4 +1,4 @@
-import { rejectionCauses } from "@mon/store/internal-rejections";
+import { rejectionCauses } from "@mon/store/internal";
 import { describe, expect, it } from "vitest";
 import { type IntakePoint, POINTS_MAX, withPoint } from "../src/intake/intake-history.ts";
 import { adviceFor } from "../src/intake/rejection.ts";

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { type ServiceName, serviceSettings } from "@mon/runtime/internal/service-files";
+import { type ServiceName, serviceSettings } from "@mon/runtime/service-files";
 
 /** An option of `mon service install` that is saved in the service's settings file. */
 interface ServiceOption {

@@ -1,12 +1,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import {
-  type ServiceName,
-  serviceDataDir,
-  settingsFolder,
-  unitFileOf,
-} from "@mon/runtime/internal/service-files";
+import { type ServiceName, serviceDataDir, settingsFolder, unitFileOf } from "@mon/runtime/service-files";
 import { run } from "./run-command.ts";
 
 export const uninstallUsage: string = `Usage: mon service uninstall <broker|agent> [options]

@@ -8,7 +8,7 @@ import {
   type ServiceName,
   serviceSettings,
   unitFileOf,
-} from "@mon/runtime/internal/service-files";
+} from "@mon/runtime/service-files";
 import { isCheckout } from "./programs.ts";
 import { run } from "./run-command.ts";
 import { type Setting, serviceOptions, settingOf, withSetting } from "./service-options.ts";

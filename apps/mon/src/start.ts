@@ -3,7 +3,7 @@ import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { restrictDirectory } from "@mon/base/internal";
+import { restrictDirectory } from "@mon/base/node";
 import { ensureConfigFile } from "./config-file.ts";
 import { brokerOnceReady, type LocalBroker, type PrometheusFiles } from "./local-broker.ts";
 import { isCheckout, type RunningProgram, startProgram } from "./programs.ts";

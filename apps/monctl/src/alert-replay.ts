@@ -1,4 +1,4 @@
-import { replayRules, replayStepMs } from "@mon/alerts";
+import { replayRules, replayStepMs } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import { BrokerSource } from "./broker-source.ts";
 import type { Context } from "./context.ts";

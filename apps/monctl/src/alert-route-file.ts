@@ -1,10 +1,5 @@
-import {
-  explainRoute,
-  type RouteExplanation,
-  Routing,
-  readAlertmanagerConfig,
-} from "@mon/alerts/internal/routing";
-import { isInvalidDocument } from "@mon/base/internal-errors";
+import { explainRoute, type RouteExplanation, Routing, readAlertmanagerConfig } from "@mon/alerts/internal";
+import { isInvalidDocument } from "@mon/base/internal";
 import { ConfigSection } from "@mon/config-file/internal";
 import { Labels } from "@mon/promql";
 import { problemsError } from "./errors.ts";

@@ -1,12 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import {
-  hostLabels,
-  hostMatchers,
-  mergeSeries,
-  type SelectRequest,
-  type SeriesSamples,
-  type SeriesSource,
-} from "@mon/promql";
+import { mergeSeries, type SelectRequest, type SeriesSamples, type SeriesSource } from "@mon/promql";
+import { hostLabels, hostMatchers } from "@mon/promql/internal";
 import { ExportFormat, MatchType, type QuerySummary, QuerySummarySchema } from "@mon/proto";
 import type { Matcher } from "@mon/store";
 import { type Broker, eachMessageWithin } from "./broker.ts";

@@ -8,7 +8,7 @@ import {
   type MachineLoss,
   machineLossesOf,
   readFigures,
-} from "@mon/hostmgr/internal-capacity";
+} from "@mon/hostmgr/internal";
 import { type ListMembersResponse, MemberState, PeerHealth } from "@mon/proto";
 import type { Broker } from "./broker.ts";
 import { formatTable } from "./table.ts";

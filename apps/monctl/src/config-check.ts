@@ -1,11 +1,20 @@
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
-import { parseRuleFile, type Rule, starterRules } from "@mon/alerts";
-import { NotificationTemplates, undefinedTemplates } from "@mon/alerts/internal/receivers";
-import { readAlertmanagerConfig } from "@mon/alerts/internal/routing";
-import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
-import { type ConfigSection, type Finding, hasPrometheusRule } from "@mon/config-file/internal";
-import { pemOf, textOf } from "@mon/config-file/text";
+import { parseRuleFile, type Rule } from "@mon/alerts";
+import {
+  NotificationTemplates,
+  readAlertmanagerConfig,
+  starterRules,
+  undefinedTemplates,
+} from "@mon/alerts/internal";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal";
+import {
+  type ConfigSection,
+  type Finding,
+  hasPrometheusRule,
+  pemOf,
+  textOf,
+} from "@mon/config-file/internal";
 import {
   matchingFiles,
   missingFileWarnings,

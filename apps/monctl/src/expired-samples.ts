@@ -1,6 +1,6 @@
-import { removalsOf } from "@mon/backup-storage/internal";
-import type { BackupHeader, BackupSummary } from "@mon/store/backup";
-import type { Excerpt } from "@mon/store/internal-backup";
+import { removalsOf } from "@mon/backup-storage";
+import type { BackupSummary } from "@mon/store/backup";
+import type { BackupHeader, Excerpt } from "@mon/store/internal";
 
 /** The samples of an older backup that the newer ones may lack because they had expired. */
 export interface ExpiredSamples extends Excerpt {

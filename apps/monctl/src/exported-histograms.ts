@@ -1,6 +1,6 @@
 import { Labels, type SeriesSamples } from "@mon/promql";
 import { histogramRuns } from "@mon/promql/histograms";
-import { histogramFromJson } from "@mon/promql/internal-parts";
+import { histogramFromJson } from "@mon/promql/internal";
 import type { ExportResponse } from "@mon/proto";
 
 interface ExportLine {

@@ -1,5 +1,5 @@
 import { MatchType } from "@mon/proto";
-import { noInstance } from "@mon/store";
+import { noInstance } from "@mon/store/internal";
 import { type Broker, eachPage } from "./broker.ts";
 
 /** Maximum number of hosts in one request. */

@@ -5,7 +5,7 @@ import {
   serviceDataDir,
   serviceSettings,
   settingsFolder,
-} from "@mon/runtime/internal/service-files";
+} from "@mon/runtime/service-files";
 
 /**
  * Merges a new `broker.yaml` with the one that `mon service install` has created, keeping the lines that were added to that.

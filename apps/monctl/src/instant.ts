@@ -1,5 +1,5 @@
-import { parseDuration } from "@mon/base";
-import { instantFromRfc3339 } from "@mon/proto/check";
+import { parseDuration } from "@mon/base/internal";
+import { instantFromRfc3339 } from "@mon/proto/internal";
 import { MonctlError } from "./errors.ts";
 
 /** Receives a note on how an ambiguous time was interpreted. */

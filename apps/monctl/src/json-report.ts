@@ -1,7 +1,7 @@
 import { create, fromJson, type JsonObject, type JsonValue } from "@bufbuild/protobuf";
 import { TimestampSchema } from "@bufbuild/protobuf/wkt";
 import { type Report, ReportSchema, type Sample, SampleSchema } from "@mon/proto";
-import { instantFromRfc3339 } from "@mon/proto/check";
+import { instantFromRfc3339 } from "@mon/proto/internal";
 
 /** A parsed report or a parse error, with its position in the input. */
 export type ReadReport = { place: string; report: Report } | { place: string; message: string };

@@ -1,5 +1,5 @@
 import type { LossRecord } from "@mon/proto";
-import { coveringReasons } from "@mon/store/internal-backup";
+import { coveringReasons } from "@mon/store/internal";
 import { printable } from "./text.ts";
 
 /** Returns a loss as `--json` prints it. */

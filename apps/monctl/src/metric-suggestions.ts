@@ -1,5 +1,5 @@
 import { ConnectError } from "@connectrpc/connect";
-import { closestNames } from "@mon/base";
+import { closestNames } from "@mon/base/internal";
 import { MatchType, type Metric } from "@mon/proto";
 import type { Context } from "./context.ts";
 import { MonctlError } from "./errors.ts";

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { EncodingError, pemOf, textOf } from "@mon/config-file/text";
+import { EncodingError, pemOf, textOf } from "@mon/config-file/internal";
 import { MonctlError } from "./errors.ts";
 
 /**

@@ -1,4 +1,5 @@
-import { type Expression, type Labels, PromqlError, parse, typeOf } from "@mon/promql";
+import { type Expression, type Labels, PromqlError, parse } from "@mon/promql";
+import { typeOf } from "@mon/promql/internal";
 import { Kind, type Label } from "@mon/proto";
 import { type Context, showOnce } from "./context.ts";
 import { MonctlError } from "./errors.ts";

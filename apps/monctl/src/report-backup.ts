@@ -1,14 +1,9 @@
 import { dirname } from "node:path";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { BackupProgress, RestoreRequestSchema, RestoreResponse } from "@mon/proto";
-import {
-  type BackupCounts,
-  type BackupHeader,
-  type BackupSummary,
-  type ReadBackupOptions,
-  verifyBackup,
-} from "@mon/store/backup";
-import { type Excerpt, encodeRecords, excerptRecords, readRecords } from "@mon/store/internal-backup";
+import { type BackupSummary, type ReadBackupOptions, verifyBackup } from "@mon/store/backup";
+import type { BackupCounts, BackupHeader } from "@mon/store/internal";
+import { type Excerpt, encodeRecords, excerptRecords, readRecords } from "@mon/store/internal";
 import { backupError } from "./backup-file.ts";
 import { fileAt, storageAt } from "./backup-location.ts";
 import { type Broker, eachMessageWithin, sendWithin } from "./broker.ts";

@@ -1,5 +1,5 @@
 import type { JsonValue } from "@bufbuild/protobuf";
-import { EncodingError, textOf } from "@mon/config-file/text";
+import { EncodingError, textOf } from "@mon/config-file/internal";
 import { LineSplitter, MalformedInput } from "@mon/prometheus/formats";
 import { MonctlError } from "./errors.ts";
 import { type ReadReport, reportFromJson } from "./json-report.ts";

@@ -1,4 +1,4 @@
-import type { RecordedRetention } from "@mon/backup-storage/internal";
+import type { RecordedRetention } from "@mon/backup-storage";
 import type { BackupSummary } from "@mon/store/backup";
 import type { Context } from "./context.ts";
 import { MonctlError } from "./errors.ts";

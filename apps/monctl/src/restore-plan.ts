@@ -6,7 +6,8 @@ import {
   readBackupHeader,
   scheduledFiles,
 } from "@mon/backup-storage";
-import type { BackupHeader, BackupSummary } from "@mon/store/backup";
+import type { BackupSummary } from "@mon/store/backup";
+import type { BackupHeader } from "@mon/store/internal";
 import { backupError } from "./backup-file.ts";
 import { type ExpiredSamples, expiredSamplesOf } from "./expired-samples.ts";
 

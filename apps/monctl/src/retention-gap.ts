@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { type RecordedRetention, removalsOf } from "@mon/backup-storage/internal";
+import { type RecordedRetention, removalsOf } from "@mon/backup-storage";
 import type { BackupSummary } from "@mon/store/backup";
 
 const dayMs = 86_400_000;

@@ -1,4 +1,4 @@
-import { type ScalingReason, scalingReasonText } from "@mon/hostmgr/scaling";
+import { type ScalingReason, scalingReasonText } from "@mon/hostmgr/internal";
 import { printable } from "./text.ts";
 
 /** Explains the reasons for a scaling decision. Unknown reasons, which a newer broker may send, are printed verbatim. */

@@ -1,11 +1,7 @@
-import { type BrokerConfig, brokerSchema, ConfigError, loadConfig, scalingOptionsOf } from "@mon/config";
-import {
-  Autoscaler,
-  type BrokerLoad,
-  isNews,
-  type ScalingChange,
-  type ScalingDecision,
-} from "@mon/hostmgr/scaling";
+import { type BrokerConfig, brokerSchema, loadConfig, scalingOptionsOf } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
+import { isNews, type ScalingChange } from "@mon/hostmgr/internal";
+import { Autoscaler, type BrokerLoad, type ScalingDecision } from "@mon/hostmgr/scaling";
 import { MonctlError } from "./errors.ts";
 
 /** The load on each initial broker from `afterMs` on. An undefined signal stays at its target, or for `ackP95Ms` is absent. */

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
-import { servicePeersFile } from "@mon/runtime/internal/service-files";
+import { servicePeersFile } from "@mon/runtime/service-files";
 import { MonctlError } from "./errors.ts";
 import { readTextFile } from "./named-file.ts";
 import type { NewFile } from "./pem-files.ts";

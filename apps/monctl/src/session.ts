@@ -6,7 +6,7 @@ import type {
   SecureClientSessionOptions,
 } from "node:http2";
 import type { GrpcTransportOptions } from "@connectrpc/connect-node";
-import { connectHttp2, type Http2Connection } from "@mon/base/internal";
+import { connectHttp2, type Http2Connection } from "@mon/base/node";
 import { MonctlError } from "./errors.ts";
 
 /** An unresponsive broker is detected within the ping interval plus the ping timeout (R31). */

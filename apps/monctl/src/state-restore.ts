@@ -1,4 +1,4 @@
-import type { BackupHeader } from "@mon/store/backup";
+import type { BackupHeader } from "@mon/store/internal";
 import type { Context } from "./context.ts";
 import { printable } from "./text.ts";
 

@@ -1,4 +1,4 @@
-import { parseDuration as durationFrom } from "@mon/base";
+import { parseDuration as durationFrom } from "@mon/base/internal";
 import { MonctlError } from "./errors.ts";
 
 /**

@@ -1,9 +1,10 @@
 import { rm } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
+import type { BackupRemovals } from "@mon/backup-storage";
 import { openBackupStorage, scheduledName } from "@mon/backup-storage";
-import type { BackupRemovals } from "@mon/backup-storage/internal";
-import { allTime, fragmentFromSamples, MemoryStore } from "@mon/store";
+import { fragmentFromSamples, MemoryStore } from "@mon/store";
 import { createBackup } from "@mon/store/backup";
+import { allTime } from "@mon/store/internal";
 import { beforeEach, describe, expect, it } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { backupService, storeWithHours } from "./support/backup.ts";

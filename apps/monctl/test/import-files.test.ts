@@ -1,5 +1,5 @@
+import { readExposition } from "@mon/prometheus";
 import { bitsOf, type SeriesSamples, staleMarkerBits } from "@mon/prometheus/formats";
-import { readExposition } from "@mon/prometheus/internal";
 import { describe, expect, it } from "vitest";
 import { type CsvOptions, openCsv } from "../src/import/csv/csv-file.ts";
 import { formatSeries } from "../src/selector.ts";

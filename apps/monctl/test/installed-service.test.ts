@@ -1,6 +1,6 @@
 import { chownSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { prepareServiceFiles, serviceSettings } from "@mon/runtime/internal/service-files";
+import { prepareServiceFiles, serviceSettings } from "@mon/runtime/service-files";
 import { beforeEach, describe, expect, it } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { readFiles } from "../src/sealed-files.ts";

@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { noInstance } from "@mon/store";
+import { noInstance } from "@mon/store/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";

@@ -1,5 +1,5 @@
-import type { RecordedRetention } from "@mon/backup-storage/internal";
-import type { BackupHeader } from "@mon/store/backup";
+import type { RecordedRetention } from "@mon/backup-storage";
+import type { BackupHeader } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { retentionGapOf } from "../src/retention-gap.ts";
 

@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { type AlertsChange, AlertsFsm, encodeAlertsCommand, type Silence } from "../src/agreed.ts";
+import { type AlertsChange, encodeAlertsCommand } from "../src/agreed/alerts-command.ts";
+import { AlertsFsm } from "../src/agreed/alerts-fsm.ts";
+import type { Silence } from "../src/notify/silence.ts";
 
 const silence: Silence = {
   id: "s1",

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { type AlertingRule, parseRuleFile } from "../src/index.ts";
-import { editRuleFile } from "../src/internal/rule-edit.ts";
+import { editRuleFile } from "../src/rules/edit-rule-file.ts";
 
 const text = `# Owned by the shop team.
 groups:

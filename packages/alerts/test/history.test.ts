@@ -1,15 +1,11 @@
 import { Labels } from "@mon/promql";
 import { describe, expect, it } from "vitest";
-import {
-  alertUrl,
-  fingerprintOf,
-  GroupEvaluator,
-  MemoryRuleStore,
-  parseRuleFile,
-  readAlertHistory,
-  replayRules,
-  watchedQuery,
-} from "../src/index.ts";
+import { fingerprintOf } from "../src/evaluate/alert.ts";
+import { readAlertHistory } from "../src/history/alert-history.ts";
+import { GroupEvaluator, MemoryRuleStore, parseRuleFile } from "../src/index.ts";
+import { alertUrl } from "../src/notify/alert-url.ts";
+import { replayRules } from "../src/replay/replay-rules.ts";
+import { watchedQuery } from "../src/rules/watched-query.ts";
 
 const minute = 60_000;
 const settings = { externalLabels: Labels.empty, externalUrl: "" };

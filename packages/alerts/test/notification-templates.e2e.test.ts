@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { NotificationTemplates } from "../src/internal/receivers.ts";
 import { alertmanagerMessage } from "../src/notify/webhook-message.ts";
 import { html } from "../src/receivers/markup.ts";
+import { NotificationTemplates } from "../src/receivers/notification-templates.ts";
 import { amtool } from "./support/promtool.ts";
 import { notificationOf, origin, renderWith } from "./support/test-integration.ts";
 

@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { NotificationTemplates } from "../src/internal/receivers.ts";
 import {
   basicMarkdown,
   discordMarkdown,
@@ -8,6 +7,7 @@ import {
   taggedText,
   telegramMarkups,
 } from "../src/receivers/markup.ts";
+import { NotificationTemplates } from "../src/receivers/notification-templates.ts";
 import { renderWith } from "./support/test-integration.ts";
 
 const markups = {

@@ -1,6 +1,8 @@
 import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
-import { type AlertPost, PostedEnds, PostedTable, postedLimits } from "../src/internal/routing.ts";
+import type { AlertPost } from "../src/posted/posted-alert.ts";
+import { PostedEnds } from "../src/posted/posted-ends.ts";
+import { PostedTable, postedLimits } from "../src/posted/posted-table.ts";
 
 const minuteMs = 60_000;
 

@@ -1,6 +1,6 @@
 import { ConfigSection } from "@mon/config-file/internal";
 import { expect, it } from "vitest";
-import { readReceivers } from "../src/internal/receivers.ts";
+import { readReceivers } from "../src/receivers/read-receivers.ts";
 
 const url = "http://127.0.0.1:9/SECRET";
 const fileOf = (receiver: string): ConfigSection =>

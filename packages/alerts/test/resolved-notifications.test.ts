@@ -1,6 +1,9 @@
 import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
-import { Dispatcher, NotificationLog, type OutgoingAlert, Routing } from "../src/internal/routing.ts";
+import type { OutgoingAlert } from "../src/notify/channel.ts";
+import { NotificationLog } from "../src/notify/notification-log.ts";
+import { Dispatcher } from "../src/routing/dispatcher.ts";
+import { Routing } from "../src/routing/routing.ts";
 
 const firing: OutgoingAlert = {
   labels: Labels.empty.with("alertname", "A"),

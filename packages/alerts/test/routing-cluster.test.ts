@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { MergedAlerts, standbyMsOf } from "../src/internal/routing.ts";
+import { MergedAlerts } from "../src/routing/merged-alerts.ts";
+import { standbyMsOf } from "../src/routing/senders.ts";
 import { eventsOf, receiversOf, TestRouter } from "./support/test-router.ts";
 
 const config = {

@@ -1,6 +1,7 @@
 import { ConfigSection } from "@mon/config-file/internal";
 import { expect, it } from "vitest";
-import { explainRoute, readAlertmanagerConfig } from "../src/internal/routing.ts";
+import { readAlertmanagerConfig } from "../src/routing/alertmanager-config.ts";
+import { explainRoute } from "../src/routing/explain-route.ts";
 import { labelsOf, routingOf } from "./support/test-router.ts";
 
 const withChild = (child: object, rest: object = {}): object => ({

@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { Labels } from "@mon/promql";
 import { beforeAll, describe, expect, it } from "vitest";
-import { type Alert, GroupEvaluator, MemoryRuleStore, parseRuleFile, starterRules } from "../src/index.ts";
+import { type Alert, GroupEvaluator, MemoryRuleStore, parseRuleFile } from "../src/index.ts";
 import { parseMetric } from "../src/rule-test/series-notation.ts";
+import { starterRules } from "../src/starter-rules.ts";
 import { brokerScenarios } from "./starter-rules/broker.ts";
 import { clusterScenarios } from "./starter-rules/cluster.ts";
 import { evaluationScenarios } from "./starter-rules/evaluation.ts";

@@ -4,7 +4,8 @@ import os from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type WebhookAlert, type WebhookMessage, WebhookTemplate } from "../src/index.ts";
+import { type WebhookMessage, WebhookTemplate } from "../src/index.ts";
+import type { WebhookAlert } from "../src/notify/webhook-message.ts";
 import { amtool } from "./support/promtool.ts";
 
 const firing: WebhookAlert = {

@@ -1,4 +1,4 @@
-import { backoffMs, fullJitter, type Random } from "@mon/base";
+import { backoffMs, fullJitter, type Random } from "@mon/base/internal";
 
 /** The maximum number of brokers that are kept from a broker's list of members. */
 const learnedMax = 100;

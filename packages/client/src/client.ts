@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, createClient as createCalls } from "@connectrpc/connect";
-import { monotonicNow, type Random } from "@mon/base";
+import { monotonicNow, type Random } from "@mon/base/internal";
 import {
   ClaimService,
   MetadataService,

@@ -1,4 +1,4 @@
-import type { Clock as BaseClock, Random } from "@mon/base";
+import type { Clock as BaseClock, Random } from "@mon/base/internal";
 import { systemClock as baseClock } from "@mon/base/node";
 
 /** A callback that was scheduled. */

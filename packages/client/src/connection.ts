@@ -8,7 +8,7 @@ import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { type UniversalClientFn, validateReadWriteMaxBytes } from "@connectrpc/connect/protocol";
 import { createTransport } from "@connectrpc/connect/protocol-grpc";
 import { createNodeHttpClient } from "@connectrpc/connect-node";
-import { connectHttp2, type Http2Connection } from "@mon/base/internal";
+import { connectHttp2, type Http2Connection } from "@mon/base/node";
 import type { Clock, Timer } from "./clock.ts";
 import { ClientError } from "./errors.ts";
 import type { ResolvedOptions } from "./options.ts";

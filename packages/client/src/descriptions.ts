@@ -1,4 +1,4 @@
-import { monotonicNow } from "@mon/base";
+import { monotonicNow } from "@mon/base/internal";
 import type { Clock } from "./clock.ts";
 
 /** The description of a metric family, as `/api/v1/metadata` shows it. */

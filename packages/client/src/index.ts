@@ -8,27 +8,17 @@
  * @packageDocumentation
  */
 
-export type { Random } from "@mon/base";
 export {
   type ClientDeps,
-  type ClientState,
   createClient,
   MonClient,
   type MonClientEvents,
   type TargetReport,
 } from "./client.ts";
-export type { Clock, Timer } from "./clock.ts";
+export type { Clock } from "./clock.ts";
 export type { MetricDescription } from "./descriptions.ts";
 export { ClientError, type ClientErrorCode } from "./errors.ts";
-export type { Count, LedgerSnapshot, Tally } from "./ledger.ts";
-export {
-  type AckDurability,
-  type ClientOptions,
-  type ClientTls,
-  defaults,
-  type ResolvedOptions,
-  resolveOptions,
-} from "./options.ts";
+export type { LedgerSnapshot } from "./ledger.ts";
+export type { ClientOptions } from "./options.ts";
 export type { Registration } from "./presence.ts";
-export type { AnySampleInput, ReportInput, SampleInput, SampleKind } from "./report-bytes.ts";
-export type { DropReason, PushResult } from "./session.ts";
+export type { ReportInput, SampleInput } from "./report-bytes.ts";

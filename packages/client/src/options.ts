@@ -1,5 +1,5 @@
 import type { SecureClientSessionOptions } from "node:http2";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 
 /** TLS material for `https:` brokers, as in `node:tls`. */
 export type ClientTls = Pick<

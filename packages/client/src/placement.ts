@@ -1,4 +1,5 @@
-import { bucketStart, createRing, type HashRing, RingError } from "@mon/hashring";
+import { createRing, type HashRing, RingError } from "@mon/hashring";
+import { bucketStart } from "@mon/hashring/internal";
 import type { ReportRing } from "@mon/proto";
 
 /** How long a failed broker is avoided, in milliseconds. */

@@ -1,4 +1,4 @@
-import { Backoff, type Random } from "@mon/base";
+import { Backoff, type Random } from "@mon/base/internal";
 import type { Settlement } from "./settlement.ts";
 
 /** The initial and the maximum time that a broker may refuse all reports before another is tried, in milliseconds. */

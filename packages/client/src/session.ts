@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { freeBuffer } from "@mon/base";
+import { freeBuffer } from "@mon/base/internal";
 import type { Outcome } from "@mon/proto";
 import { Fifo } from "./fifo.ts";
 import { type Count, Ledger, type LedgerSnapshot } from "./ledger.ts";

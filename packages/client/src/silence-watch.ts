@@ -1,4 +1,4 @@
-import { monotonicNow } from "@mon/base";
+import { monotonicNow } from "@mon/base/internal";
 import type { Clock, Timer } from "./clock.ts";
 
 export interface SilenceWatchDeps {

@@ -1,4 +1,4 @@
-import type { Random } from "@mon/base";
+import type { Random } from "@mon/base/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { BrokerRotation } from "../src/backoff.ts";

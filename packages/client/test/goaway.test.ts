@@ -4,7 +4,8 @@ import { MonitorService } from "@mon/proto";
 import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { BrokerConnection } from "../src/connection.ts";
-import { createClient, resolveOptions } from "../src/index.ts";
+import { createClient } from "../src/index.ts";
+import { resolveOptions } from "../src/options.ts";
 import { TestBroker } from "./broker.ts";
 
 const codes: [string, number][] = [

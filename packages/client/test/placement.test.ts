@@ -1,5 +1,6 @@
 import { once } from "node:events";
-import { bucketStart, createRing } from "@mon/hashring";
+import { createRing } from "@mon/hashring";
+import { bucketStart } from "@mon/hashring/internal";
 import { expect, test } from "vitest";
 import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { systemClock } from "../src/clock.ts";

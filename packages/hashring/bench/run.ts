@@ -2,8 +2,9 @@ import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { parseArgs } from "node:util";
 import CRC32 from "crc-32";
+import { bucketStart, shardKey } from "../src/bucket.ts";
 import { signedCrc32OfBucket } from "../src/bucket-crc32.ts";
-import { bucketStart, createRing, type HashRing, shardKey } from "../src/index.ts";
+import { createRing, type HashRing } from "../src/index.ts";
 import { type Case, measure, type Timing } from "./measure.ts";
 import { createConsistentHash, createKetama, createNodeHashring, type Subject } from "./peers.ts";
 

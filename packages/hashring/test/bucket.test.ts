@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { bucketOffset, bucketStart, createRing, shardKey } from "../src/index.ts";
+import { bucketOffset, bucketStart, shardKey } from "../src/bucket.ts";
+import { createRing } from "../src/index.ts";
 import { check, ids, timestampMs } from "./arbitraries.ts";
 import { oracleBucketStart } from "./oracle.ts";
 

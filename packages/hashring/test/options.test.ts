@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createRing, defaults } from "../src/index.ts";
+import { createRing } from "../src/index.ts";
+import { defaults } from "../src/parameters.ts";
 
 it.each([
   [{ vnodes: 10 }, ["pass it as { parameters: { vnodes } }"]],

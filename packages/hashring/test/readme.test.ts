@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
 import { readmeSnippets, runSnippet, snippetTypeErrors } from "../../../tools/harness/readme-snippets.ts";
-import { defaults } from "../src/index.ts";
+import { defaults } from "../src/parameters.ts";
 
 const root = path.join(import.meta.dirname, "..");
 const readme = await readFile(path.join(root, "README.md"), "utf8");

@@ -1,14 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import {
-  bucketStart,
-  crc32,
-  createRing,
-  fmix32,
-  type HashRing,
-  type RingHash,
-  shardKey,
-} from "../src/index.ts";
+import { bucketStart, shardKey } from "../src/bucket.ts";
+import { crc32, createRing, fmix32, type HashRing, type RingHash } from "../src/index.ts";
 import { check, ids, key, member, members, parameters, timestampMs } from "./arbitraries.ts";
 import { coarseHash, type OracleMember, type OracleParameters, OracleRing } from "./oracle.ts";
 

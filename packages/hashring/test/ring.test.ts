@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { crc32, createRing, defaults, type MemberOptions, RingError, type RingHash } from "../src/index.ts";
+import { crc32, createRing, type MemberOptions, RingError, type RingHash } from "../src/index.ts";
+import { defaults } from "../src/parameters.ts";
 import { ALL_POINTS_IN_COMMON, ORDERED_BY_UTF8 } from "./vectors.ts";
 
 const three = [{ id: "a" }, { id: "b" }, { id: "c" }];

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { bucketOffset, bucketStart, crc32, createRing, shardKey } from "../src/index.ts";
+import { bucketOffset, bucketStart, shardKey } from "../src/bucket.ts";
+import { crc32, createRing } from "../src/index.ts";
 import { createVectors, printVectors, type Vectors } from "./vectors.ts";
 
 const text = readFileSync(new URL("fixtures/vectors.json", import.meta.url), "utf8");

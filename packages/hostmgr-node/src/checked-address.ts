@@ -1,12 +1,12 @@
 import { lookup } from "node:dns/promises";
-import { type IpRange, parseAddress, parseRange, refusalOf } from "@mon/hostmgr/hosts";
+import { type IpRange, parseAddress, parseRange, refusalOf } from "@mon/hostmgr/internal";
 import { HostIoError } from "./errors.ts";
 
 /** Looks up the addresses of a name. */
 export type Resolver = (name: string) => Promise<readonly string[]>;
 
 /** Uses the hosts file, then DNS. */
-export const systemResolver: Resolver = async (name) =>
+const systemResolver: Resolver = async (name) =>
   (await lookup(name, { all: true, verbatim: true })).map(({ address }) => address);
 
 /** Which addresses may be connected to. */

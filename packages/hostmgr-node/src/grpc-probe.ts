@@ -1,8 +1,7 @@
 import type http2 from "node:http2";
-import { FrameReader, grpcFrame } from "@mon/base";
-import { formatHostAndPort } from "@mon/base/address";
-import { connectHttp2 } from "@mon/base/internal";
-import type { GrpcReading } from "@mon/hostmgr/hosts";
+import { FrameReader, formatHostAndPort, grpcFrame } from "@mon/base/internal";
+import { connectHttp2 } from "@mon/base/node";
+import type { GrpcReading } from "@mon/hostmgr/internal";
 import { HostIoError } from "./errors.ts";
 
 /** The service to check. */

@@ -1,6 +1,6 @@
-import { textOf } from "@mon/config-file/text";
-import { explainYamlError, parseYaml, stringScalars } from "@mon/config-file/yaml";
-import { type AddressRefusal, type HostListProblem, type ListedHost, readHostList } from "@mon/hostmgr/hosts";
+import { explainYamlError, parseYaml, stringScalars, textOf } from "@mon/config-file/internal";
+import { type ListedHost, readHostList } from "@mon/hostmgr/hosts";
+import type { AddressRefusal, HostListProblem } from "@mon/hostmgr/internal";
 import { type Document, isNode, isSeq } from "yaml";
 
 /** An invalid part of a file of hosts. */

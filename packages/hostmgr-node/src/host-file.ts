@@ -1,7 +1,8 @@
 import { hash } from "node:crypto";
 import { open } from "node:fs/promises";
 import path from "node:path";
-import type { AddressRefusal, ListedHost } from "@mon/hostmgr/hosts";
+import type { ListedHost } from "@mon/hostmgr/hosts";
+import type { AddressRefusal } from "@mon/hostmgr/internal";
 import { HostIoError } from "./errors.ts";
 import { FolderWatch, fileVersionOf } from "./folder-watch.ts";
 import { type HostFileReading, hostFileProblemText, readHostFile } from "./host-file-text.ts";

@@ -1,4 +1,4 @@
-import { bodyBytesMax, type HttpReading } from "@mon/hostmgr/hosts";
+import { bodyBytesMax, type HttpReading } from "@mon/hostmgr/internal";
 import { exchange } from "./http-exchange.ts";
 
 /**

@@ -1,6 +1,7 @@
 import net from "node:net";
-import { formatHostAndPort } from "@mon/base/address";
-import type { DialOptions, ProbeOutcome, ScanDialer } from "@mon/hostmgr/hosts";
+import { formatHostAndPort } from "@mon/base/internal";
+import type { ScanDialer } from "@mon/hostmgr/hosts";
+import type { DialOptions, ProbeOutcome } from "@mon/hostmgr/internal";
 import { HostIoError } from "./errors.ts";
 import { getOnce } from "./http-probe.ts";
 

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { realpath, stat } from "node:fs/promises";
 import path from "node:path";
-import { CapturedOutput, type ScriptReading } from "@mon/hostmgr/hosts";
+import { CapturedOutput, type ScriptReading } from "@mon/hostmgr/internal";
 import { HostIoError } from "./errors.ts";
 
 /** A program to run. */

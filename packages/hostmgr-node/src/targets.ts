@@ -4,18 +4,6 @@
  *
  * @packageDocumentation
  */
+
 export { createTargetSource, type TargetSourceOptions } from "./targets/create-source.ts";
-export type {
-  ConsulSourceConfig,
-  DnsSourceConfig,
-  DockerEngineConfig,
-  DockerSourceConfig,
-  FileSourceConfig,
-  HttpSourceConfig,
-  KubernetesMetadata,
-  KubernetesRole,
-  KubernetesSelector,
-  KubernetesSourceConfig,
-  SwarmSourceConfig,
-  TargetSourceConfig,
-} from "./targets/source-config.ts";
+export type { TargetSourceConfig } from "./targets/source-config.ts";

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { AddressChooser, createNodeProbes, type HostIoError, type Resolver } from "../src/index.ts";
+import type { Resolver } from "../src/checked-address.ts";
+import { AddressChooser, createNodeProbes, type HostIoError } from "../src/index.ts";
 import { httpServer } from "./support/servers.ts";
 
 const { signal } = new AbortController();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type HostFileReading, hostFileProblemText, readHostFile } from "../src/index.ts";
+import { type HostFileReading, hostFileProblemText, readHostFile } from "../src/host-file-text.ts";
 
 const read = (text: string): HostFileReading => readHostFile(Buffer.from(text));
 const problemsIn = (text: string): string[] => read(text).problems.map(hostFileProblemText);

@@ -1,7 +1,8 @@
 import { encodeHostsCommand, HostMonitor, HostsFsm, resolveCheck } from "@mon/hostmgr/hosts";
 import { expect, it } from "vitest";
 import { LoopClock } from "../../../tools/harness/loop-clock.ts";
-import { createNodeProbes, watchLoopLag } from "../src/index.ts";
+import { createNodeProbes } from "../src/index.ts";
+import { watchLoopLag } from "../src/loop-lag.ts";
 import { rawServer, type TestServer } from "./support/servers.ts";
 
 it("hosts on real sockets are found healthy, down when they are gone, and healthy when they are back", async () => {

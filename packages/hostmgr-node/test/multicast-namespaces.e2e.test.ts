@@ -3,7 +3,8 @@ import { randomBytes } from "node:crypto";
 import { on } from "node:events";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { type Beacon, beaconKeyOf, encodeBeacon } from "@mon/hostmgr/hosts";
+import { type Beacon, beaconKeyOf } from "@mon/hostmgr/hosts";
+import { encodeBeacon } from "@mon/hostmgr/internal";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { MemberEvent } from "./support/namespace-member.ts";
 

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { type Beacon, BeaconReader, type BeaconReading, beaconKeyOf, encodeBeacon } from "@mon/hostmgr/hosts";
+import { type Beacon, BeaconReader, beaconKeyOf } from "@mon/hostmgr/hosts";
+import { type BeaconReading, encodeBeacon } from "@mon/hostmgr/internal";
 import { expect, it } from "vitest";
 import { MulticastSocket } from "../src/index.ts";
 

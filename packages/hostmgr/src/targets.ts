@@ -4,10 +4,11 @@
  *
  * @packageDocumentation
  */
+
 export { type PollingOptions, pollingSource } from "./targets/polling-source.ts";
 export {
   type DiscoveryStatus,
   TargetDiscovery,
   type TargetDiscoveryOptions,
 } from "./targets/target-discovery.ts";
-export type { Labels, TargetGroup, TargetSink, TargetSource } from "./targets/target-source.ts";
+export type { TargetGroup, TargetSink, TargetSource } from "./targets/target-source.ts";

@@ -2,15 +2,13 @@ import { readFile } from "node:fs/promises";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
 import { readmeSnippets, runSnippet, snippetTypeErrors } from "../../../tools/harness/readme-snippets.ts";
-import {
-  defaultCheckSchedulerOptions,
-  defaultCheckThresholds,
-  defaultScalingRunnerOptions,
-  defaultScanPaceOptions,
-  defaultSecondOpinionOptions,
-  defaultSilenceOptions,
-  defaultVerdictOptions,
-} from "../src/index.ts";
+import { defaultScalingRunnerOptions } from "../src/autoscaler/scaling-runner.ts";
+import { defaultCheckSchedulerOptions } from "../src/checks/check-scheduler.ts";
+import { defaultCheckThresholds } from "../src/checks/check-state.ts";
+import { defaultSecondOpinionOptions } from "../src/checks/second-opinion.ts";
+import { defaultScanPaceOptions } from "../src/discovery/scan-pace.ts";
+import { defaultVerdictOptions } from "../src/registry/verdict.ts";
+import { defaultSilenceOptions } from "../src/silence/report-deadlines.ts";
 
 const root = path.join(import.meta.dirname, "..");
 const readme = await readFile(path.join(root, "README.md"), "utf8");

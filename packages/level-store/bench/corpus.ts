@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Fragment, fragmentFromSamples, type Sample } from "@mon/store";
-import { Layout } from "@mon/store/driver";
+import { Layout } from "@mon/store/internal";
 
 /** The first timestamp of all reports. */
 export const startMs = 1_767_225_600_000;

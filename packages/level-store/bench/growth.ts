@@ -1,4 +1,4 @@
-import { LevelStore } from "@mon/level-store";
+import { LevelStore } from "../src/index.ts";
 import { type Corpus, inDirectory, measure } from "./corpus.ts";
 
 /** The cost per report, including flushes and merges, in a store that already holds `stored` reports. */

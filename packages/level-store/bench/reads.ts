@@ -1,7 +1,7 @@
-import { LevelStore } from "@mon/level-store";
 import { blockMs, type SeriesColumn } from "@mon/store";
-import { ColumnBuilder } from "@mon/store/driver";
+import { ColumnBuilder } from "@mon/store/internal";
 import { Level } from "level";
+import { LevelStore } from "../src/index.ts";
 import { type Corpus, inDirectory, intervalMs, startMs } from "./corpus.ts";
 
 const dayMs = 24 * blockMs;

@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
-import { LevelStore } from "@mon/level-store";
 import { Level } from "level";
+import { LevelStore } from "../src/index.ts";
 import { type Corpus, type Cost, inDirectory, measure } from "./corpus.ts";
 
 /** One way to make reports durable, in batches of one size. */

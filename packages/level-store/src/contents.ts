@@ -1,5 +1,5 @@
-import { type Expiry, type PackResult, type Partition, StoreError } from "@mon/store";
-import type { Catalogue, HostRecords, Piece, PieceName } from "@mon/store/driver";
+import { type Partition, StoreError } from "@mon/store";
+import type { Catalogue, Expiry, HostRecords, PackResult, Piece, PieceName } from "@mon/store/internal";
 import { BatchLog } from "./database/batch-log.ts";
 import type { Database } from "./database/database.ts";
 import { endOfSpace, hostKey, singleKey, space } from "./database/key.ts";

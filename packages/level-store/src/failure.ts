@@ -1,5 +1,5 @@
-import { rootOf } from "@mon/level-directory";
-import { LevelDbError } from "@mon/leveldb-check";
+import { rootOf } from "@mon/level-directory/internal";
+import { LevelDbError } from "@mon/leveldb-check/internal";
 import { StoreError, type StoreErrorCode } from "@mon/store";
 
 const accessFailure = /Permission denied|Read-only file system|Not a directory/;

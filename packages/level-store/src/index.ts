@@ -5,13 +5,8 @@
  * @packageDocumentation
  */
 
-export { formatVersion } from "./database/version.ts";
-export type { DiskHealth } from "./disk-progress.ts";
-export {
-  LevelStore,
-  type LevelStoreDeps,
-} from "./level-store.ts";
-export { defaults, type LevelStoreOptions, resolveOptions } from "./options.ts";
+export { LevelStore, type LevelStoreDeps } from "./level-store.ts";
+export type { LevelStoreOptions } from "./options.ts";
 export type { LevelStoreStats } from "./stats.ts";
 export type { LevelStoreLogger } from "./store-directory.ts";
 export { ChunkMaker } from "./threads/chunk-maker.ts";

@@ -3,4 +3,5 @@
  *
  * @packageDocumentation
  */
+
 export { SnapshotReader } from "./snapshot/snapshot-reader.ts";

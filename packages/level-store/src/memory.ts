@@ -1,4 +1,4 @@
-import { freeBuffer, freeIfWhole } from "@mon/base";
+import { freeBuffer, freeIfWhole } from "@mon/base/internal";
 
 /** Smaller buffers are left to the garbage collector. */
 const freeBytesMin = 1_024;

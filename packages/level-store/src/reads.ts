@@ -1,21 +1,22 @@
 import {
-  allTime,
   blockMs,
   type ColumnSlice,
   type HostRuns,
   type HostSeries,
-  type HostUsage,
   type ReadRequest,
   type SampleSelector,
   type SeriesSelector,
+  type TimeRange,
+} from "@mon/store";
+import type { Catalogue, ChecksumRequest } from "@mon/store/internal";
+import {
+  allTime,
+  type HostUsage,
   type SeriesTarget,
   type SnapshotRequest,
   type StoreSnapshot,
-  type TimeRange,
   type UsageSelector,
-} from "@mon/store";
-import type { Catalogue } from "@mon/store/driver";
-import type { ChecksumRequest } from "@mon/store/internal";
+} from "@mon/store/internal";
 import { periodChecksums } from "./checksums/period-checksums.ts";
 import type { ChunkFilter } from "./chunks/chunk-filter.ts";
 import { type ChunkSelectDeps, selectWithChunks, targetsInChunks } from "./chunks/chunk-select.ts";

@@ -1,6 +1,14 @@
-import { allTime, StoreError, type StoreLimits } from "@mon/store";
-import { beginsWithInstance, Catalogue, HostRecords, hasInstance } from "@mon/store/driver";
-import { RetiredSeries, slotsOf } from "@mon/store/internal";
+import { StoreError } from "@mon/store";
+import {
+  allTime,
+  beginsWithInstance,
+  Catalogue,
+  HostRecords,
+  hasInstance,
+  RetiredSeries,
+  type StoreLimits,
+  slotsOf,
+} from "@mon/store/internal";
 import { allChunks } from "./chunks/chunk-key.ts";
 import { scanChunks } from "./chunks/stored-chunk.ts";
 import type { BatchPosition } from "./database/batch-log.ts";

@@ -1,4 +1,4 @@
-import { latestWithin } from "@mon/base/internal";
+import { latestWithin } from "@mon/base/node";
 import type { StoreStats } from "@mon/store";
 import { allChunks } from "./chunks/chunk-key.ts";
 import type { Contents } from "./contents.ts";

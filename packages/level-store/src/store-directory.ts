@@ -1,6 +1,7 @@
 import { statfs } from "node:fs/promises";
-import { Backoff } from "@mon/base";
-import { type Expiry, StoreError, type StoreLimits } from "@mon/store";
+import { Backoff } from "@mon/base/internal";
+import { StoreError } from "@mon/store";
+import type { Expiry, StoreLimits } from "@mon/store/internal";
 import { Contents } from "./contents.ts";
 import { describeLoss } from "./database/damage.ts";
 import { Database, filesOf } from "./database/database.ts";

@@ -1,5 +1,4 @@
-import type { TrimResult } from "@mon/store";
-import type { Catalogue, HostRecords, Trimmed } from "@mon/store/driver";
+import type { Catalogue, HostRecords, Trimmed, TrimResult } from "@mon/store/internal";
 import { firstKeyAfterPartition, rangeOfEnded } from "./chunks/chunk-key.ts";
 import type { Batch } from "./database/batch.ts";
 import type { BatchLog } from "./database/batch-log.ts";

@@ -1,4 +1,4 @@
-import { levelFiles } from "@mon/level-directory";
+import { levelFiles } from "@mon/level-directory/internal";
 import {
   currentManifest,
   LevelDbError,
@@ -6,7 +6,7 @@ import {
   manifestOf,
   type TableEntry,
   tableName,
-} from "@mon/leveldb-check";
+} from "@mon/leveldb-check/internal";
 import { storedChunk } from "./chunks/stored-chunk.ts";
 import type { Contents } from "./contents.ts";
 import { describeLoss } from "./database/damage.ts";

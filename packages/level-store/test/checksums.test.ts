@@ -1,12 +1,12 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { LevelStore } from "@mon/level-store";
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, type Sample } from "@mon/store";
 import { unknownChecksum } from "@mon/store/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { columnFragmentOf } from "../../../tools/harness/column-fragment.ts";
+import type { LevelStore } from "../src/index.ts";
 import { collect } from "./contents.ts";
 import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
 

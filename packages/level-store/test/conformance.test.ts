@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import type { LevelStoreDeps } from "@mon/level-store";
 import type { MetricStore } from "@mon/store";
 import { storeConformance } from "@mon/store/conformance";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
+import type { LevelStoreDeps } from "../src/index.ts";
 import { openChunkStore, openStore, temporaryDirectory } from "./directory.ts";
 
 /** Where a store is, and how it was set up. */

@@ -1,5 +1,5 @@
 import { type Fragment, fragmentFromSamples, type MetricStore, type Sample, seriesKey } from "@mon/store";
-import { Layout } from "@mon/store/driver";
+import { Layout } from "@mon/store/internal";
 import { collect } from "../../../tools/harness/collect.ts";
 
 const layouts: Layout[] = [];

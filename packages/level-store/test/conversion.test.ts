@@ -2,9 +2,10 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
-import { ChunkMaker, type LevelStore } from "@mon/level-store";
-import { blockMs, blockStart, encodeChunk, MemoryStore, selectByHost } from "@mon/store";
+import { blockMs, blockStart, encodeChunk, MemoryStore } from "@mon/store";
+import { selectByHost } from "@mon/store/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { ChunkMaker, type LevelStore } from "../src/index.ts";
 import { collect, contentsOf, report } from "./contents.ts";
 import { openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 

@@ -1,9 +1,9 @@
 import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { LevelStore, LevelStoreOptions } from "@mon/level-store";
 import type { Fragment } from "@mon/store";
 import { Level } from "level";
 import { describe, expect, it } from "vitest";
+import type { LevelStore, LevelStoreOptions } from "../src/index.ts";
 import { collect, readAll, report } from "./contents.ts";
 import { copyOf, flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
 

@@ -2,7 +2,6 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import {
-  allTime,
   blockMs,
   type Deletion,
   type Fragment,
@@ -11,6 +10,7 @@ import {
   MemoryStore,
   type MetricStore,
 } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { expect, it, vi } from "vitest";
 import { filesOf } from "../src/database/database.ts";
 import { Reads } from "../src/reads.ts";

@@ -2,9 +2,9 @@ import { existsSync } from "node:fs";
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { ChunkMaker, LevelStore, type LevelStoreDeps } from "@mon/level-store";
 import { onTestFinished } from "vitest";
 import { filesOf } from "../src/database/database.ts";
+import { ChunkMaker, LevelStore, type LevelStoreDeps } from "../src/index.ts";
 import { keepsChunks } from "./unconverted-chunks.ts";
 
 /** A memory file system, if there is one, for tests that open many stores and do not depend on a real disk. */

@@ -1,8 +1,8 @@
-import type { LevelStore } from "@mon/level-store";
 import { compileMatchers, type Fragment, fragmentFromSamples } from "@mon/store";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
+import type { LevelStore } from "../src/index.ts";
 import { collect, contentsOf, report } from "./contents.ts";
 import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
 

@@ -1,7 +1,7 @@
 import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { ChunkMaker, LevelStore, type LevelStoreOptions } from "@mon/level-store";
+import { ChunkMaker, LevelStore, type LevelStoreOptions } from "../src/index.ts";
 import { readAll } from "./contents.ts";
 import { flipPositions } from "./flip-positions.ts";
 import { keepsChunks } from "./unconverted-chunks.ts";

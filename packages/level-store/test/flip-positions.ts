@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import { readStructure } from "@mon/leveldb-check";
+import { readStructure } from "@mon/leveldb-check/internal";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { fileHeadBytes } from "../src/journal/journal-file.ts";
 import { aligned, recordHeadBytes } from "../src/journal/journal-record.ts";

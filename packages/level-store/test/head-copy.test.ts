@@ -1,4 +1,4 @@
-import { allTime } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { SnapshotReader } from "../src/snapshot/snapshot-reader.ts";
 import type { SnapshotData } from "../src/snapshot/take-snapshot.ts";

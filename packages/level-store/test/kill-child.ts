@@ -2,7 +2,7 @@
  * A process that writes numbered reports until it is killed. The first number is an argument and at least a million. It prints
  * each number after the write is acknowledged. Meanwhile it packs, and trims much older reports.
  */
-import { LevelStore } from "@mon/level-store";
+import { LevelStore } from "../src/index.ts";
 import { report } from "./contents.ts";
 import { keepsChunks } from "./unconverted-chunks.ts";
 

@@ -1,8 +1,8 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import type { LevelStore } from "@mon/level-store";
 import { blockMs, blockStart, encodeChunk } from "@mon/store";
 import { expect, it } from "vitest";
+import type { LevelStore } from "../src/index.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const blocksAMonth = 30 * 24;

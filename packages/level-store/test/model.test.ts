@@ -1,15 +1,9 @@
-import type { LevelStoreOptions } from "@mon/level-store";
-import {
-  allTime,
-  type Deletion,
-  decodeSamples,
-  type Fragment,
-  fragmentFromSamples,
-  MemoryStore,
-} from "@mon/store";
+import { type Deletion, decodeSamples, type Fragment, fragmentFromSamples, MemoryStore } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
+import type { LevelStoreOptions } from "../src/index.ts";
 import { contentsOf, report } from "./contents.ts";
 import { copyOf, openStore, retireAtOnce, t0, temporaryDirectory } from "./directory.ts";
 

@@ -1,5 +1,5 @@
-import { Kind, mergeColumns } from "@mon/store";
-import { ByteWriter, writeColumn } from "@mon/store/driver";
+import { Kind } from "@mon/store";
+import { ByteWriter, mergeColumns, writeColumn } from "@mon/store/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { memoryOf, type Page, TimeSet } from "../src/segments/page.ts";

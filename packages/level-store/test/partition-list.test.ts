@@ -1,5 +1,5 @@
 import { blockMs, blockStart, encodeChunk, Kind } from "@mon/store";
-import { comparePartitions } from "@mon/store/driver";
+import { comparePartitions } from "@mon/store/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { collect, report } from "./contents.ts";

@@ -1,8 +1,7 @@
-import type { LevelStore } from "@mon/level-store";
 import { blockMs, blockStart, type Fragment, fragmentId, type Partition } from "@mon/store";
-import { isIntact, type Piece } from "@mon/store/driver";
-import { unknownChecksum } from "@mon/store/internal";
+import { isIntact, type Piece, unknownChecksum } from "@mon/store/internal";
 import { expect, it } from "vitest";
+import type { LevelStore } from "../src/index.ts";
 import { Attempts } from "./attempts.ts";
 import { collect, contentsOf, report } from "./contents.ts";
 import { copyOf, flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";

@@ -1,8 +1,9 @@
 import { join } from "node:path";
-import type { LevelStoreOptions } from "@mon/level-store";
-import { allTime, type MetricStore } from "@mon/store";
+import type { MetricStore } from "@mon/store";
 import { storeConformance } from "@mon/store/conformance";
+import { allTime } from "@mon/store/internal";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
+import type { LevelStoreOptions } from "../src/index.ts";
 import { openStore, retireAtOnce, temporaryDirectory } from "./directory.ts";
 
 const origins = new WeakMap<MetricStore, { directory: string; options: LevelStoreOptions }>();

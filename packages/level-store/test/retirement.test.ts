@@ -1,19 +1,17 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { LevelStore, LevelStoreDeps } from "@mon/level-store";
 import {
-  allTime,
   compileMatchers,
-  Expiry,
   type Fragment,
   fragmentFromSamples,
   MemoryStore,
   type MetricStore,
-  SeriesRetention,
 } from "@mon/store";
+import { allTime, Expiry, SeriesRetention } from "@mon/store/internal";
 import { Level } from "level";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import type { LevelStore, LevelStoreDeps } from "../src/index.ts";
 import { Search } from "../src/query/search.ts";
 import { collect } from "./contents.ts";
 import { copyOf, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";

@@ -9,7 +9,7 @@ import {
   selectSamples,
   seriesKey,
 } from "@mon/store";
-import { SeriesDictionary } from "@mon/store/driver";
+import { SeriesDictionary } from "@mon/store/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { collect, contentsOf, readAll } from "./contents.ts";

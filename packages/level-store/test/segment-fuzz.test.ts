@@ -1,6 +1,7 @@
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { blockMs, fragmentFromSamples, type Reduction, reductionKinds, seriesKey } from "@mon/store";
+import { blockMs, fragmentFromSamples, seriesKey } from "@mon/store";
+import { type Reduction, reductionKinds } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";

@@ -1,4 +1,5 @@
-import { allTime, fragmentFromSamples } from "@mon/store";
+import { fragmentFromSamples } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { collect } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";

@@ -5,9 +5,9 @@ import {
   fragmentFromSamples,
   type HostRuns,
   type Sample,
-  selectByHost,
   seriesKey,
 } from "@mon/store";
+import { selectByHost } from "@mon/store/internal";
 import { Level } from "level";
 import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";

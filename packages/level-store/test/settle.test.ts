@@ -1,10 +1,10 @@
 import { setImmediate } from "node:timers/promises";
 import { queryObjects } from "node:v8";
-import { ChunkMaker } from "@mon/level-store";
 import type { Fragment, WriteFate } from "@mon/store";
 import { Level } from "level";
 import { expect, it, vi } from "vitest";
 import { Generation, type GenerationOrigin } from "../src/head/generation.ts";
+import { ChunkMaker } from "../src/index.ts";
 import { Attempts } from "./attempts.ts";
 import { failSyncs, failWorkers, mendSyncs, mendWorkers } from "./builtins.ts";
 import { contentsOf, readAll, report } from "./contents.ts";

@@ -1,10 +1,10 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { LevelStore } from "@mon/level-store";
-import { blockMs, fragmentFromSamples, type Reduction, reductionKinds, type SeriesRun } from "@mon/store";
-import { CellReducer, type RunSamples } from "@mon/store/internal";
+import { blockMs, fragmentFromSamples, type SeriesRun } from "@mon/store";
+import { CellReducer, type Reduction, type RunSamples, reductionKinds } from "@mon/store/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
+import type { LevelStore } from "../src/index.ts";
 import { PageDecoder } from "../src/segments/page-decoder.ts";
 import { collect } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";

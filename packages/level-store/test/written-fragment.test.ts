@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Fragment, fragmentFromSamples, Kind, type Sample } from "@mon/store";
-import { Layout } from "@mon/store/driver";
+import { Layout } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { contentsOf, readAll, report } from "./contents.ts";
 import { copyOf, flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";

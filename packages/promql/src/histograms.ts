@@ -5,7 +5,6 @@
  */
 
 export { type HistogramBucket, populatedBuckets } from "./histogram/buckets.ts";
-export { histogramQuantile } from "./histogram/estimates.ts";
 export {
   type BucketLayout,
   customBucketsSchema,
@@ -13,5 +12,4 @@ export {
   type HistogramSample,
   ResetHint,
 } from "./histogram/histogram.ts";
-export { formatHistogram } from "./histogram/notation.ts";
 export { type HistogramRun, histogramAt, histogramRuns, histogramSamples } from "./histogram/run.ts";

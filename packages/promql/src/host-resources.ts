@@ -8,7 +8,5 @@
 export {
   type HostResourceOptions,
   type HostResourceQueries,
-  hostResourceGauges,
   hostResourceQueries,
-  mountPointLabels,
 } from "./resources/queries.ts";

@@ -1,5 +1,5 @@
-import { compileMatchers, type Matcher, noInstance, type Series } from "@mon/store";
-import { partLabel } from "@mon/store/internal";
+import { compileMatchers, type Matcher, type Series } from "@mon/store";
+import { noInstance, partLabel } from "@mon/store/internal";
 import { Labels } from "./labels.ts";
 import type { LabelMatcher } from "./syntax/expression.ts";
 

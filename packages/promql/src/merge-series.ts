@@ -1,4 +1,4 @@
-import { compareBits } from "@mon/store";
+import { compareBits } from "@mon/store/internal";
 import type { Histogram } from "./histogram/histogram.ts";
 import { type HistogramRun, histogramRuns, histogramSamples, withoutTimestamps } from "./histogram/run.ts";
 import type { SeriesSamples } from "./source.ts";

@@ -1,7 +1,8 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { type DividedSource, divisibleExpressions } from "../src/evaluate/division.ts";
+import { parseHistogram } from "../src/histogram/notation.ts";
 import { format, Labels, parse, queryInstant, queryRange, type SeriesSource } from "../src/index.ts";
-import { type DividedSource, divisibleExpressions, parseHistogram } from "../src/internal.ts";
 import { divided } from "./support/divided-source.ts";
 import { MemorySource, stale } from "./support/memory-source.ts";
 

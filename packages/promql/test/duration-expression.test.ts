@@ -1,5 +1,7 @@
 import { expect, it } from "vitest";
-import { explain, format, parse, reachOf, type SeriesSource } from "../src/index.ts";
+import { explain } from "../src/evaluate/explain.ts";
+import { reachOf } from "../src/evaluate/reach.ts";
+import { format, parse, type SeriesSource } from "../src/index.ts";
 
 const times = { stepMs: 15_000, rangeMs: 3_600_000 };
 

@@ -1,7 +1,8 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { Labels, queryRange, type SeriesSamples } from "../src/index.ts";
-import { extrapolated, Window } from "../src/windows.ts";
+import { extrapolated } from "../src/window/functions.ts";
+import { Window } from "../src/window/window.ts";
 
 const change = fc.oneof(
   { weight: 40, arbitrary: fc.double({ min: 0, max: 100, noNaN: true }) },

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { formatHistogram, histogramRuns, histogramSamples, populatedBuckets } from "../src/histograms.ts";
+import { formatHistogram, parseHistogram, parseHistogramSequence } from "../src/histogram/notation.ts";
+import { histogramRuns, histogramSamples, populatedBuckets } from "../src/histograms.ts";
 import {
   format,
   Labels,
@@ -9,7 +10,6 @@ import {
   queryRange,
   type SeriesSamples,
 } from "../src/index.ts";
-import { parseHistogram, parseHistogramSequence } from "../src/internal.ts";
 import { MemorySource } from "./support/memory-source.ts";
 
 /** Returns the series h{i="0"}, h{i="1"} and so on, with one sample a minute. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { format, PromqlError, parse, parseSelector, queryInstant } from "../src/index.ts";
+import { format, PromqlError, parse, queryInstant } from "../src/index.ts";
+import { parseSelector } from "../src/syntax/parse.ts";
 import { MemorySource } from "./support/memory-source.ts";
 
 /** An expression with every operator in parentheses. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { explain, Labels, PromqlError, queryInstant, queryRange, type SeriesSource } from "../src/index.ts";
+import { explain } from "../src/evaluate/explain.ts";
+import { Labels, PromqlError, queryInstant, queryRange, type SeriesSource } from "../src/index.ts";
 import { MemorySource, stale } from "./support/memory-source.ts";
 
 function sourceOf(series: Record<string, readonly number[]>): MemorySource {

@@ -1,6 +1,6 @@
-import { Chunk, encodeChunk, Kind, type Reduction } from "@mon/store";
-import { SamplePicker } from "@mon/store/driver";
-import { CellReducer, type RunSamples } from "@mon/store/internal";
+import { Chunk, encodeChunk, Kind } from "@mon/store";
+import type { Reduction } from "@mon/store/internal";
+import { CellReducer, type RunSamples, SamplePicker } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { Labels, queryRange, type SeriesSource } from "../src/index.ts";

@@ -5,8 +5,6 @@
  * @packageDocumentation
  */
 
-export { MessageError, type MessageErrorCode } from "@mon/base";
+export { MessageError, type MessageErrorCode } from "@mon/base/internal";
 export { checkBinary } from "./check/binary-check.ts";
 export { messageFromJson } from "./check/json-message.ts";
-export { type JsonKind, JsonReader, shownText } from "./check/json-reader.ts";
-export { type Instant, instantFromRfc3339 } from "./check/rfc3339.ts";

@@ -3,12 +3,5 @@
  *
  * @packageDocumentation
  */
-export {
-  FrameReader,
-  type FrameReaderOptions,
-  frameHeadBytes,
-  grpcFrame,
-  isPlainGrpc,
-  type RequestHead,
-  writeFrameHead,
-} from "@mon/base";
+
+export { FrameReader, type FrameReaderOptions, grpcFrame } from "@mon/base/internal";

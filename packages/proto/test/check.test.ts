@@ -9,15 +9,16 @@ import {
 } from "@bufbuild/protobuf";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { describe, expect, it } from "vitest";
-import { checkBinary, instantFromRfc3339, JsonReader, MessageError, messageFromJson } from "../src/check.ts";
+import { JsonReader } from "../src/check/json-reader.ts";
+import { instantFromRfc3339 } from "../src/check/rfc3339.ts";
+import { checkBinary, MessageError, messageFromJson } from "../src/check.ts";
+import { ReplicaColumnSchema, WriteReplicasRequestSchema } from "../src/gen/mon/v1/replica_pb.ts";
 import {
   MatchTypeSchema,
   PushRequestSchema,
   QueryRangeRequestSchema,
   RegisterRequestSchema,
-  ReplicaColumnSchema,
   SeriesValuesSchema,
-  WriteReplicasRequestSchema,
 } from "../src/index.ts";
 
 /** Returns the error message for some bytes, or "fine" if they are valid. */

@@ -3,6 +3,7 @@ import type { DescEnum, DescFile, DescMessage, DescService } from "@bufbuild/pro
 import { describe, expect, it } from "vitest";
 import * as grpc from "../src/grpc.ts";
 import * as mon from "../src/index.ts";
+import * as internal from "../src/internal.ts";
 import * as wire from "../src/wire.ts";
 
 const protos = new URL("../../../proto/", import.meta.url);
@@ -43,7 +44,7 @@ const files = readdirSync(new URL("mon/v1/", protos))
 
 type Described = DescFile | DescMessage | DescEnum | DescService;
 
-const exported: readonly unknown[] = [mon, wire, grpc].flatMap((module) => Object.values(module));
+const exported: readonly unknown[] = [mon, internal, wire, grpc].flatMap((module) => Object.values(module));
 const described = exported.filter(
   (value): value is Described => typeof value === "object" && value !== null && "kind" in value,
 );

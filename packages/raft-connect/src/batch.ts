@@ -5,8 +5,11 @@
  *
  * Changing a field, or adding a message kind or an error code, requires a new {@link formatVersion}.
  */
-import type { ConfChangeStep, Entry, EntryType, Message, NodeId, Proposal, RaftErrorCode } from "@mon/raft";
+
+import type { Entry, Message, NodeId, RaftErrorCode } from "@mon/raft";
 import { RaftError } from "@mon/raft";
+import type { Proposal } from "@mon/raft/core";
+import type { ConfChangeStep, EntryType } from "@mon/raft/internal";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { isRaftErrorCode } from "./failure.ts";

@@ -1,4 +1,5 @@
-import { MAX_INDEX, RaftError } from "@mon/raft";
+import { RaftError } from "@mon/raft";
+import { MAX_INDEX } from "@mon/raft/internal";
 
 const decoder = new TextDecoder("utf-8", { fatal: true });
 

@@ -9,7 +9,7 @@ import {
 import { type ConnectRouter, createConnectRouter } from "@connectrpc/connect";
 import type { UniversalHandler } from "@connectrpc/connect/protocol";
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from "@connectrpc/connect-node";
-import { isPlainGrpc } from "@mon/base";
+import { isPlainGrpc } from "@mon/base/internal";
 import {
   type Clock,
   type Message,

@@ -4,7 +4,7 @@
  * incoming one.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { frameHeadBytes, grpcFrame, writeFrameHead } from "@mon/base";
+import { frameHeadBytes, grpcFrame, writeFrameHead } from "@mon/base/internal";
 import { type Identity, type Message, RaftError } from "@mon/raft";
 import { encodeBatch, formatVersion } from "./batch.ts";
 import {

@@ -9,12 +9,7 @@
  */
 
 export { systemClock } from "@mon/base/node";
-export {
-  ConnectTransport,
-  type ConnectTransportDeps,
-  type LinkStatus,
-} from "./connect-transport.ts";
-export { type ConnectTransportOptions, defaults, resolveOptions } from "./options.ts";
+export { ConnectTransport, type ConnectTransportDeps, type LinkStatus } from "./connect-transport.ts";
+export type { ConnectTransportOptions } from "./options.ts";
 export { type PeerVerifier, peerContext } from "./peer-certificate.ts";
-export { keepPinging, type PingTimes } from "./ping.ts";
 export { serverOptions } from "./server-sessions.ts";

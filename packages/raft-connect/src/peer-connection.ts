@@ -7,7 +7,7 @@ import http2, {
 } from "node:http2";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { connectHttp2 } from "@mon/base/internal";
+import { connectHttp2 } from "@mon/base/node";
 import { type Clock, type NodeId, RaftError } from "@mon/raft";
 import { callHeaders } from "./grpc-call.ts";
 import type { ConnectTransportOptions } from "./options.ts";

@@ -1,4 +1,4 @@
-import { FrameReader } from "@mon/base";
+import { FrameReader } from "@mon/base/internal";
 import { RaftError } from "@mon/raft";
 
 /** Creates a reader for the gRPC frames of a peer. Invalid frames throw RAFT_MALFORMED. */

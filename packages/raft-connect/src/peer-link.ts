@@ -1,4 +1,4 @@
-import { Backoff } from "@mon/base";
+import { Backoff } from "@mon/base/internal";
 import { type Message, RaftError, type Random, type Timer } from "@mon/raft";
 import { messageBytesMax } from "./batch.ts";
 import { Outbox } from "./outbox.ts";

@@ -1,6 +1,6 @@
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import type { ConnectError } from "@connectrpc/connect";
-import { type FrameReader, grpcFrame } from "@mon/base";
+import { type FrameReader, grpcFrame } from "@mon/base/internal";
 import { type Clock, type NodeId, RaftError, type Timer } from "@mon/raft";
 import { batchOf, decodeOpening, decodeRequest, senderField } from "./exchange-frames.ts";
 import { codeTrailer } from "./failure.ts";

@@ -1,4 +1,5 @@
-import type { ConfChangeStep, Entry, EntryType, Message, RaftErrorCode } from "@mon/raft";
+import type { Entry, Message, RaftErrorCode } from "@mon/raft";
+import type { ConfChangeStep, EntryType } from "@mon/raft/internal";
 import fc from "fast-check";
 
 /** Checks a property. A failure prints its seed; `SEED=… vitest run` repeats it. */

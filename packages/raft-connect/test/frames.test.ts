@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { frameHeadBytes, grpcFrame } from "@mon/base";
+import { frameHeadBytes, grpcFrame } from "@mon/base/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeBatch } from "../src/batch.ts";

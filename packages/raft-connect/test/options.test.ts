@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type ConnectTransportOptions, defaults, resolveOptions } from "../src/index.ts";
+import type { ConnectTransportOptions } from "../src/index.ts";
+import { defaults, resolveOptions } from "../src/options.ts";
 
 describe("options", () => {
   it("have defaults that are in range", () => {

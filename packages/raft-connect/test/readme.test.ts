@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { readmeSnippets, runSnippet, snippetTypeErrors } from "../../../tools/harness/readme-snippets.ts";
-import { defaults } from "../src/index.ts";
+import { defaults } from "../src/options.ts";
 
 const packageDirectory = path.join(import.meta.dirname, "..");
 const snippets = await readmeSnippets(packageDirectory);

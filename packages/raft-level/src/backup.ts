@@ -1,16 +1,9 @@
 import { randomInt } from "node:crypto";
 import { mkdir, readdir } from "node:fs/promises";
-import {
-  emptyConfState,
-  encodeConfState,
-  type HardState,
-  type Identity,
-  type LogStore,
-  RaftError,
-  type SnapshotMeta,
-  type SnapshotStore,
-  type StableStore,
-} from "@mon/raft/storage";
+import { type Identity, RaftError } from "@mon/raft";
+import { encodeConfState } from "@mon/raft/core";
+import { emptyConfState } from "@mon/raft/internal";
+import type { HardState, LogStore, SnapshotMeta, SnapshotStore, StableStore } from "@mon/raft/storage";
 import type { Database, Snapshot } from "./database.ts";
 import { failureOf } from "./failure.ts";
 import type { Head } from "./head.ts";

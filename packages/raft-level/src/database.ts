@@ -1,11 +1,10 @@
 import { channel } from "node:diagnostics_channel";
 import { mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { restrictDirectory } from "@mon/base/internal";
-import { syncDirectory } from "@mon/base/node";
-import { DirectoryLock, levelFiles } from "@mon/level-directory";
-import { type Examination, examine } from "@mon/leveldb-check";
-import type { RaftError } from "@mon/raft/storage";
+import { restrictDirectory, syncDirectory } from "@mon/base/node";
+import { DirectoryLock, levelFiles } from "@mon/level-directory/internal";
+import { type Examination, examine } from "@mon/leveldb-check/internal";
+import type { RaftError } from "@mon/raft";
 import { Level } from "level";
 import { corrupt, failureOf, isMissing, lockFailure } from "./failure.ts";
 import { decodeHead, encodeHead, type Head, initialHead } from "./head.ts";

@@ -1,5 +1,6 @@
 import { crc32 } from "node:zlib";
-import type { Entry, EntryType } from "@mon/raft/storage";
+import type { Entry } from "@mon/raft";
+import type { EntryType } from "@mon/raft/internal";
 import { getInteger, putInteger, viewOf } from "./bytes.ts";
 import type { ChainPosition } from "./head.ts";
 import { entryKeyBytes, putEntryKey } from "./key.ts";

@@ -1,6 +1,6 @@
-import { rootOf } from "@mon/level-directory";
-import { LevelDbError } from "@mon/leveldb-check";
-import { RaftError, type RaftErrorCode } from "@mon/raft/storage";
+import { rootOf } from "@mon/level-directory/internal";
+import { LevelDbError } from "@mon/leveldb-check/internal";
+import { RaftError, type RaftErrorCode } from "@mon/raft";
 
 function codeOf(code: string, message: string): RaftErrorCode {
   switch (code) {

@@ -2,7 +2,9 @@ import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
 import { syncDirectory } from "@mon/base/node";
-import type { RaftError, SnapshotMeta, SnapshotPoint, SnapshotSink } from "@mon/raft/storage";
+import type { RaftError } from "@mon/raft";
+import type { SnapshotPoint } from "@mon/raft/core";
+import type { SnapshotMeta, SnapshotSink } from "@mon/raft/storage";
 import { failureOf, stopped } from "./failure.ts";
 import { encodeSnapshotHead, encodeSnapshotTail, pieceBytes } from "./snapshot-file.ts";
 

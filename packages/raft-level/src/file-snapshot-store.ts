@@ -1,14 +1,9 @@
 import { readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { syncDirectory } from "@mon/base/node";
-import {
-  type LogPosition,
-  RaftError,
-  type SnapshotMeta,
-  type SnapshotPoint,
-  type SnapshotSink,
-  type SnapshotStore,
-} from "@mon/raft/storage";
+import { RaftError } from "@mon/raft";
+import type { SnapshotPoint } from "@mon/raft/core";
+import type { LogPosition, SnapshotMeta, SnapshotSink, SnapshotStore } from "@mon/raft/storage";
 import type { Database } from "./database.ts";
 import { failureOf, isMissing, stopped } from "./failure.ts";
 import { FileSnapshotSink } from "./file-snapshot-sink.ts";

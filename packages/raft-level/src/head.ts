@@ -1,5 +1,7 @@
 import { crc32 } from "node:zlib";
-import { type HardState, type LogPosition, origin, RaftError } from "@mon/raft/storage";
+import { RaftError } from "@mon/raft";
+import { origin } from "@mon/raft/internal";
+import type { HardState, LogPosition } from "@mon/raft/storage";
 import { decodeText, encodeText, getInteger, putInteger, viewOf } from "./bytes.ts";
 import { corrupt } from "./failure.ts";
 import { headKey } from "./key.ts";

@@ -2,8 +2,8 @@ import { randomBytes } from "node:crypto";
 import { type FileHandle, open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { replaceFile } from "@mon/base/internal";
-import { RaftError } from "@mon/raft/storage";
+import { replaceFile } from "@mon/base/node";
+import { RaftError } from "@mon/raft";
 import { getInteger, putInteger, viewOf } from "./bytes.ts";
 import { corrupt, isMissing } from "./failure.ts";
 

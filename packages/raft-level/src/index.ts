@@ -5,9 +5,5 @@
  * @packageDocumentation
  */
 
-export { FileSnapshotStore } from "./file-snapshot-store.ts";
-export { formatVersion } from "./head.ts";
-export { LevelLogStore, type LogStats } from "./level-log-store.ts";
-export { LevelStableStore } from "./level-stable-store.ts";
 export { LevelStorage, type LevelStorageDeps, type StorageSummary } from "./level-storage.ts";
-export { defaults, type LevelStorageOptions, resolveOptions } from "./options.ts";
+export type { LevelStorageOptions } from "./options.ts";

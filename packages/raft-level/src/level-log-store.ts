@@ -1,15 +1,6 @@
-import {
-  type Entry,
-  entrySize,
-  type HardState,
-  type LogBatch,
-  type LogIndex,
-  type LogPosition,
-  type LogState,
-  type LogStore,
-  MAX_INDEX,
-  RaftError,
-} from "@mon/raft/storage";
+import { type Entry, RaftError } from "@mon/raft";
+import { entrySize, type LogIndex, MAX_INDEX } from "@mon/raft/internal";
+import type { HardState, LogBatch, LogPosition, LogState, LogStore } from "@mon/raft/storage";
 import type { Database } from "./database.ts";
 import { encodeEntries } from "./entry-record.ts";
 import { corrupt, invariant, stopped } from "./failure.ts";

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
-import type { HardState, Identity, LogPosition, RaftError, SnapshotMeta } from "@mon/raft/storage";
+import type { Identity, RaftError } from "@mon/raft";
+import type { HardState, LogPosition, SnapshotMeta } from "@mon/raft/storage";
 import { copyStorage, foundCluster } from "./backup.ts";
 import { Database } from "./database.ts";
 import { FileSnapshotStore } from "./file-snapshot-store.ts";

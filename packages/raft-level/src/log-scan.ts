@@ -1,4 +1,6 @@
-import type { Entry, LogIndex, LogState, TermRun } from "@mon/raft/storage";
+import type { Entry } from "@mon/raft";
+import type { LogIndex } from "@mon/raft/internal";
+import type { LogState, TermRun } from "@mon/raft/storage";
 import type { Database, Snapshot } from "./database.ts";
 import { decodeEntry, type StoredEntry } from "./entry-record.ts";
 import { corrupt } from "./failure.ts";

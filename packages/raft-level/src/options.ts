@@ -24,7 +24,7 @@ export interface LevelStorageOptions {
 const MiB = 1024 * 1024;
 
 /** The defaults. */
-export const defaults: Readonly<Required<LevelStorageOptions>> = Object.freeze({
+const defaults: Readonly<Required<LevelStorageOptions>> = Object.freeze({
   maxEntryBytes: 16 * MiB,
   maxSnapshots: 3,
   writeBufferBytes: 16 * MiB,

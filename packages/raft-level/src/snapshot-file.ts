@@ -1,13 +1,8 @@
 import { type FileHandle, open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
-import {
-  decodeConfState,
-  encodeConfState,
-  type LogPosition,
-  RaftError,
-  type SnapshotMeta,
-  type SnapshotPoint,
-} from "@mon/raft/storage";
+import { RaftError } from "@mon/raft";
+import { decodeConfState, encodeConfState, type SnapshotPoint } from "@mon/raft/core";
+import type { LogPosition, SnapshotMeta } from "@mon/raft/storage";
 import { getInteger, putInteger, viewOf } from "./bytes.ts";
 
 const magic = 0x4d52_534e; // MRSN

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { LevelStorage } from "@mon/raft-level";
 import { expect, it } from "vitest";
+import { LevelStorage } from "../src/index.ts";
 import { append, conf, contentsOf, entries, hardState } from "./contents.ts";
 import { copyOf, filesOf, flip, storageAt, temporaryDirectory } from "./directory.ts";
 

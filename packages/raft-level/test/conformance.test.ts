@@ -1,5 +1,5 @@
 import { logStoreConformance, snapshotStoreConformance, stableStoreConformance } from "@mon/raft/conformance";
-import type { LevelStorage } from "@mon/raft-level";
+import type { LevelStorage } from "../src/index.ts";
 import { storageAt, temporaryDirectory } from "./directory.ts";
 
 /** A conformance fixture that creates stores and reopens them in the same directory. */

@@ -1,12 +1,7 @@
-import {
-  type ConfState,
-  type Entry,
-  encodeConfState,
-  type HardState,
-  type LogState,
-  type LogStore,
-} from "@mon/raft";
-import type { LevelStorage } from "@mon/raft-level";
+import type { ConfState, Entry } from "@mon/raft";
+import { encodeConfState } from "@mon/raft/core";
+import type { HardState, LogState, LogStore } from "@mon/raft/storage";
+import type { LevelStorage } from "../src/index.ts";
 
 /** A membership of three. */
 export const conf: ConfState = {

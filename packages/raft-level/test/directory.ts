@@ -2,8 +2,8 @@ import { existsSync } from "node:fs";
 import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LevelStorage, type LevelStorageOptions } from "@mon/raft-level";
 import { onTestFinished } from "vitest";
+import { LevelStorage, type LevelStorageOptions } from "../src/index.ts";
 
 /** A tmpfs if there is one, for tests that open many stores and do not need a real disk. */
 const memory = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();

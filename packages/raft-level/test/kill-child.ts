@@ -3,7 +3,7 @@
  * index and base. Concurrently, it occasionally compacts, overwrites the end of the log and saves its identity.
  */
 import { writeSync } from "node:fs";
-import { LevelStorage } from "@mon/raft-level";
+import { LevelStorage } from "../src/index.ts";
 import { entries } from "./contents.ts";
 
 const storage = new LevelStorage({ directory: process.argv[2]!, options: { writeBufferBytes: 65_536 } });

@@ -1,9 +1,9 @@
 import { rename, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type Entry, type FSM, MemoryNetwork, RaftNode } from "@mon/raft";
-import { LevelStorage } from "@mon/raft-level";
 import { expect, it } from "vitest";
 import { LoopClock } from "../../../tools/harness/loop-clock.ts";
+import { LevelStorage } from "../src/index.ts";
 import { filesOf, flip, storageAt, temporaryDirectory } from "./directory.ts";
 
 const clock = new LoopClock();

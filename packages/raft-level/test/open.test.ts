@@ -4,9 +4,11 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { crc32 } from "node:zlib";
-import { formatVersion, LevelStorage, resolveOptions } from "@mon/raft-level";
 import { Level } from "level";
 import { expect, it } from "vitest";
+import { formatVersion } from "../src/head.ts";
+import { LevelStorage } from "../src/index.ts";
+import { resolveOptions } from "../src/options.ts";
 import { append, conf, contentsOf, entries, entry, hardState } from "./contents.ts";
 import { copyOf, filesOf, flip, storageAt, temporaryDirectory } from "./directory.ts";
 

@@ -1,7 +1,8 @@
 import fs, { readFile, rename, rm, stat, writeFile } from "node:fs/promises";
-import type { RaftError, SnapshotMeta } from "@mon/raft";
-import { LevelStorage } from "@mon/raft-level";
+import type { RaftError } from "@mon/raft";
+import type { SnapshotMeta } from "@mon/raft/storage";
 import { afterEach, expect, it, vi } from "vitest";
+import { LevelStorage } from "../src/index.ts";
 import { append, conf, entries } from "./contents.ts";
 import { copyOf, filesOf, flip, storageAt, temporaryDirectory } from "./directory.ts";
 

@@ -9,7 +9,7 @@ import {
   RaftNode,
   type RaftNodeConfig,
   systemClock,
-} from "@mon/raft";
+} from "../src/index.ts";
 
 /** A state machine that only counts, so that what is measured is consensus. */
 class Counter implements FSM<number> {

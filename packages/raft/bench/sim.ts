@@ -1,5 +1,6 @@
 import { parseArgs } from "node:util";
-import { SeededRandom, SimProcess, simulate, VirtualLoop } from "../src/testing.ts";
+import { SimProcess, VirtualLoop } from "../src/testing/virtual-loop.ts";
+import { SeededRandom, simulate } from "../src/testing.ts";
 
 // Measures the simulator on one core:
 // `node --conditions=@mon/source packages/raft/bench/sim.ts [--seeds N] [--steps N]`

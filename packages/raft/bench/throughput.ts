@@ -1,4 +1,4 @@
-import type { RaftNode } from "@mon/raft";
+import type { RaftNode } from "../src/index.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 /** Size of each entry's data. */

@@ -3,6 +3,7 @@
  *
  * @packageDocumentation
  */
+
 export { type LogStoreFixture, logStoreConformance } from "./conformance/log-store.ts";
 export { type SnapshotStoreFixture, snapshotStoreConformance } from "./conformance/snapshot-store.ts";
 export { type StableStoreFixture, stableStoreConformance } from "./conformance/stable-store.ts";

@@ -189,6 +189,3 @@ export type Message =
   | StateHashMessage
   | DivergedMessage
   | SnapshotRequestMessage;
-
-/** The names of all messages. */
-export type MessageType = Message["type"];

@@ -1,5 +1,5 @@
 import { type Fragment, fragmentFromSamples, type Sample } from "@mon/store";
-import { Layout } from "@mon/store/driver";
+import { Layout } from "@mon/store/internal";
 
 /** The interval between the reports of a host. */
 export const intervalMs = 10_000;

@@ -5,14 +5,10 @@
 import { writeFileSync } from "node:fs";
 import os from "node:os";
 import { parseArgs } from "node:util";
-import {
-  blockMs,
-  type MetricStore,
-  newestChunkVersion,
-  type SampleSelector,
-  selectSamples,
-} from "@mon/store";
-import { PlainRedisStore, type RedisLayout, RedisStore } from "../src/index.ts";
+import { blockMs, type MetricStore, type SampleSelector, selectSamples } from "@mon/store";
+import { newestChunkVersion } from "@mon/store/internal";
+import { PlainRedisStore, RedisStore } from "../src/index.ts";
+import type { RedisLayout } from "../src/servers/store-marks.ts";
 import { RecordedReports, reportsPerBlock } from "./recorded-reports.ts";
 import { assertStored, BenchServer } from "./server.ts";
 

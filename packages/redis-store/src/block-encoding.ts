@@ -1,16 +1,19 @@
 import {
-  type ChunkVersion,
   decodeSamples,
-  type EncodedChunk,
   encodeChunk,
-  mergeColumns,
   type SeriesColumn,
   StoreError,
   seriesKey,
   type TimeRange,
 } from "@mon/store";
-import { ColumnBuilder } from "@mon/store/driver";
-import { type ColumnFragment, payloadBytesOf } from "@mon/store/internal";
+import {
+  type ChunkVersion,
+  ColumnBuilder,
+  type ColumnFragment,
+  type EncodedChunk,
+  mergeColumns,
+  payloadBytesOf,
+} from "@mon/store/internal";
 import { chunkFrom, type FoundChunk } from "./read/chunk-reader.ts";
 import type { Segment } from "./segments/sections.ts";
 import { SegmentBuilder } from "./segments/segment-builder.ts";

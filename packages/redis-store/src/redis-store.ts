@@ -1,47 +1,49 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { nextQueryTurn } from "@mon/base/internal";
-import type { SeriesTarget } from "@mon/store";
+import { nextQueryTurn } from "@mon/base/node";
 import {
   blockMs,
-  type ChangeLog,
   type ColumnSlice,
   type CompiledMatchers,
-  type CompleteStore,
   type Deletion,
   type Durability,
-  type ExportedChunk,
   type Fragment,
   type HostEntry,
   type HostLatest,
   type HostRuns,
   type HostSeries,
-  type HostsRequest,
-  type HostUsage,
-  type ImportReceipt,
-  type LabelCounts,
-  type Loss,
   type MetricEntry,
-  type PackResult,
   type Partition,
   type ReadRequest,
   type SampleSelector,
   type SeriesSelector,
   StoreError,
-  type StoreLimits,
   type StoreStats,
-  type TrimResult,
-  type UsageSelector,
   type WriteFate,
 } from "@mon/store";
+import type {
+  ChangeLog,
+  CompleteStore,
+  ExportedChunk,
+  HostsRequest,
+  HostUsage,
+  ImportReceipt,
+  LabelCounts,
+  Loss,
+  PackResult,
+  SeriesTarget,
+  StoreLimits,
+  TrimResult,
+  UsageSelector,
+} from "@mon/store/internal";
 import {
+  BaseStore,
   countLabels,
   latestOfHosts,
   listHostsWhole,
   listMetricsInTurns,
   type SeriesLimits,
   selectSeriesInTurns,
-} from "@mon/store/driver";
-import { BaseStore } from "@mon/store/internal";
+} from "@mon/store/internal";
 import { checkArguments } from "./argument-check.ts";
 import { logChangeScript } from "./changes/change-writer.ts";
 import type { CleanOptions, CleanResult } from "./clean/cleaner.ts";

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
-import type { ChunkVersion, Expiry, Fragment, Partition, WriteFate } from "@mon/store";
-import type { SeriesLimits } from "@mon/store/driver";
+import type { Fragment, Partition, WriteFate } from "@mon/store";
+import type { ChunkVersion, Expiry, SeriesLimits } from "@mon/store/internal";
 import { ChangeReader } from "./changes/change-reader.ts";
 import { ChangeWriter } from "./changes/change-writer.ts";
 import { Cleaner } from "./clean/cleaner.ts";

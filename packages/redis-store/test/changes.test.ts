@@ -1,4 +1,5 @@
-import { allTime, blockStart, fragmentFromSamples } from "@mon/store";
+import { blockStart, fragmentFromSamples } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { columnFragmentOf } from "../../../tools/harness/column-fragment.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";

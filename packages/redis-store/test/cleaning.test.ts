@@ -5,7 +5,8 @@ import {
   type RedisDeployment,
   startDeployment,
 } from "../../../tools/harness/redis/deployment.ts";
-import { type CleanResult, RedisStore, type RedisStoreOptions } from "../src/index.ts";
+import type { CleanResult } from "../src/clean/cleaner.ts";
+import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";
 
 const hour = 3_600_000;

@@ -1,14 +1,12 @@
 import {
-  allTime,
   blockMs,
   blockStart,
   type Deletion,
-  Expiry,
   type Fragment,
   fragmentFromSamples,
   type MetricStore,
-  SeriesRetention,
 } from "@mon/store";
+import { allTime, Expiry, SeriesRetention } from "@mon/store/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
 import { PlainRedisStore, RedisStore, type RedisStoreDeps } from "../src/index.ts";

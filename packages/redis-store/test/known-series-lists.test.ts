@@ -1,6 +1,5 @@
-import { decodeSamples, encodeSamples, Kind, type Sample } from "@mon/store";
-import { SeriesDictionary } from "@mon/store/driver";
-import { allocateSlots, SlotFragment } from "@mon/store/internal";
+import { decodeSamples, Kind, type Sample } from "@mon/store";
+import { allocateSlots, encodeSamples, SeriesDictionary, SlotFragment } from "@mon/store/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { KnownSeriesLists } from "../src/series-lists/known-series-lists.ts";

@@ -7,7 +7,8 @@ import {
 } from "../../../tools/harness/redis/deployment.ts";
 import { addLeastUsers, deniedBy, leastUsers } from "../../../tools/harness/redis/least-acl.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { PlainRedisStore, queuePartitions, RedisStore } from "../src/index.ts";
+import { PlainRedisStore, RedisStore } from "../src/index.ts";
+import { queuePartitions } from "../src/keys/key-space.ts";
 import { admin, optionsOf, serverAt, textOf } from "./support/servers.ts";
 
 const hourMs = 3_600_000;

@@ -2,7 +2,8 @@ import { fragmentFromSamples } from "@mon/store";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { type LastWrites, PlainRedisStore, RedisStore } from "../src/index.ts";
+import { PlainRedisStore, RedisStore } from "../src/index.ts";
+import type { LastWrites } from "../src/servers/write-marks.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";
 
 type Store = RedisStore | PlainRedisStore;

@@ -1,4 +1,5 @@
-import { allTime, blockMs, fragmentFromSamples, type MetricStore, type SeriesSelector } from "@mon/store";
+import { blockMs, fragmentFromSamples, type MetricStore, type SeriesSelector } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { beforeEach, describe, expect, it } from "vitest";
 import { PlainRedisStore, RedisStore } from "../src/index.ts";
 import { useStandalone } from "./support/standalone.ts";

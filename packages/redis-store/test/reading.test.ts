@@ -6,8 +6,8 @@ import {
   fragmentFromSamples,
   type HostRuns,
   Kind,
-  selectByHost,
 } from "@mon/store";
+import { selectByHost } from "@mon/store/internal";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";

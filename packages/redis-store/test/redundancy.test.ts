@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
-import type { ServerFacts, ServersStatus } from "../src/index.ts";
+import type { ServerFacts } from "../src/servers/facts.ts";
 import { assessServers } from "../src/servers/redundancy.ts";
+import type { ServersStatus } from "../src/servers/servers.ts";
 
 type Setup = Partial<ServerFacts> & { copies?: number; shards?: number; problem?: string };
 

@@ -1,5 +1,5 @@
 import { fragmentFromSamples } from "@mon/store";
-import { SeriesDictionary } from "@mon/store/driver";
+import { SeriesDictionary } from "@mon/store/internal";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { RedisStore } from "../src/index.ts";
 import { NewestProbe } from "../src/read/newest-probe.ts";

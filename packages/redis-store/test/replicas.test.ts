@@ -1,4 +1,5 @@
-import { allTime, fragmentFromSamples, Kind } from "@mon/store";
+import { fragmentFromSamples, Kind } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";

@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { type LastWrites, RedisStore } from "../src/index.ts";
+import { RedisStore } from "../src/index.ts";
 import { type Command, commandsOf } from "../src/servers/server-commands.ts";
+import type { LastWrites } from "../src/servers/write-marks.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";
 import { migrationOf } from "./support/slot-migration.ts";
 

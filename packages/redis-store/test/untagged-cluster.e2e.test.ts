@@ -1,7 +1,8 @@
 import { fragmentFromSamples } from "@mon/store";
 import { expect, it } from "vitest";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
-import { PlainRedisStore, slotOf } from "../src/index.ts";
+import { PlainRedisStore } from "../src/index.ts";
+import { slotOf } from "../src/servers/slot.ts";
 import { admin, open, optionsOf, serverAt } from "./support/servers.ts";
 import { Migration, migrationOf } from "./support/slot-migration.ts";
 

@@ -6,7 +6,8 @@ import {
   withoutAof,
 } from "../../../tools/harness/redis/deployment.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { checkServers, PlainRedisStore, RedisStore, type RedisStoreOptions } from "../src/index.ts";
+import { checkServers } from "../src/check-servers.ts";
+import { PlainRedisStore, RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { admin, optionsOf } from "./support/servers.ts";
 
 const stores = { packed: RedisStore, plain: PlainRedisStore };

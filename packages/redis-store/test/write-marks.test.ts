@@ -1,10 +1,11 @@
 import { fragmentFromSamples, Kind } from "@mon/store";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
-import { type LastWrites, RedisStore } from "../src/index.ts";
+import { RedisStore } from "../src/index.ts";
 import { KeySpace } from "../src/keys/key-space.ts";
 import { commandsOf } from "../src/servers/server-commands.ts";
 import { ServerWatch } from "../src/servers/server-watch.ts";
+import type { LastWrites } from "../src/servers/write-marks.ts";
 import { WriteMarks } from "../src/servers/write-marks.ts";
 import { admin, open as connect, optionsOf } from "./support/servers.ts";
 

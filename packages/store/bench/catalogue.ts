@@ -1,7 +1,11 @@
 import { cpus } from "node:os";
 import { parseArgs } from "node:util";
-import { Catalogue, listHosts, listMetrics, selectSeries } from "../src/driver.ts";
-import { compileMatchers, encodeSamples, type HostSeries, type Matcher, type Sample } from "../src/index.ts";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { listHosts } from "../src/catalogue/host-list.ts";
+import { listMetrics } from "../src/catalogue/metric-list.ts";
+import { selectSeries } from "../src/catalogue/selection.ts";
+import { compileMatchers, type HostSeries, type Matcher, type Sample } from "../src/index.ts";
+import { encodeSamples } from "../src/sample/encode-samples.ts";
 
 const { values: options } = parseArgs({
   options: { hosts: { type: "string", default: "10000" }, rounds: { type: "string", default: "5" } },

@@ -5,7 +5,8 @@
 import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { parseArgs } from "node:util";
-import { Chunk, encodeChunk, mergeColumns, type SeriesColumn } from "../src/index.ts";
+import { mergeColumns } from "../src/chunk/merge-columns.ts";
+import { Chunk, encodeChunk, type SeriesColumn } from "../src/index.ts";
 import { cut, type RecordedColumn, readRecording } from "./chunk-recording.ts";
 
 const { positionals } = parseArgs({ allowPositionals: true });

@@ -3,8 +3,13 @@ import { cpus } from "node:os";
 import { parseArgs } from "node:util";
 import { fromBinary } from "@bufbuild/protobuf";
 import { ReportSchema } from "@mon/proto";
-import { Catalogue, ColumnBuilder, haveSameSeries, murmur3, SampleReader } from "../src/driver.ts";
-import { decodeSamples, encodeSamples } from "../src/index.ts";
+import { murmur3 } from "../src/bytes/murmur3.ts";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { haveSameSeries } from "../src/fragment/newest-fragment.ts";
+import { decodeSamples } from "../src/index.ts";
+import { ColumnBuilder } from "../src/read/columns.ts";
+import { encodeSamples } from "../src/sample/encode-samples.ts";
+import { SampleReader } from "../src/sample/sample-reader.ts";
 import { createMessage, createSamples, encodeMessage } from "./report.ts";
 
 const { values, positionals } = parseArgs({

@@ -6,11 +6,10 @@
  *
  * @packageDocumentation
  */
+
 export { BackupError } from "./backup/backup-error.ts";
-export type { Pieces } from "./backup/byte-source.ts";
 export { type BackupSource, type CreateBackupOptions, createBackup } from "./backup/create-backup.ts";
-export type { HostDocument } from "./backup/document.ts";
-export { type BackupPart, readBackup, verifyBackup } from "./backup/read-backup.ts";
+export { verifyBackup } from "./backup/read-backup.ts";
 export type { ReadBackupOptions } from "./backup/read-records.ts";
 export {
   type RestoreBackupOptions,
@@ -18,4 +17,4 @@ export {
   type RestoreTarget,
   restoreBackup,
 } from "./backup/restore-backup.ts";
-export type { BackupCounts, BackupHeader, BackupSummary } from "./backup/summary.ts";
+export type { BackupSummary } from "./backup/summary.ts";

@@ -3,16 +3,13 @@ import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
 import { encodeDocument } from "../src/backup/document.ts";
+import { encodeRecords } from "../src/backup/encode-records.ts";
 import { encodeFrame, type FrameType, frameType, preambleOf } from "../src/backup/frame.ts";
 import { pack } from "../src/backup/packed.ts";
-import {
-  BackupError,
-  type BackupSummary,
-  createBackup,
-  readBackup,
-  restoreBackup,
-  verifyBackup,
-} from "../src/backup.ts";
+import { readBackup } from "../src/backup/read-backup.ts";
+import { readRecords } from "../src/backup/read-records.ts";
+import { BackupError, type BackupSummary, createBackup, restoreBackup, verifyBackup } from "../src/backup.ts";
+import { hasColumns, rowsOf } from "../src/fragment/fragment-columns.ts";
 import {
   blockMs,
   blockStart,
@@ -25,8 +22,6 @@ import {
   StoreError,
   seriesKey,
 } from "../src/index.ts";
-import { hasColumns, rowsOf } from "../src/internal.ts";
-import { encodeRecords, readRecords } from "../src/internal-backup.ts";
 import { arbitrarySamples } from "./support/arbitrary-samples.ts";
 
 /** 2026-01-01T00:00:00Z. */

@@ -1,17 +1,19 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Catalogue, listMetrics, selectSeries } from "../src/driver.ts";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { listMetrics } from "../src/catalogue/metric-list.ts";
+import { selectSeries } from "../src/catalogue/selection.ts";
 import {
   compareSamples,
   type Fragment,
   fragmentFromSamples,
   type HostLatest,
   type Kind,
-  type LatestSample,
   type Sample,
   type Series,
   seriesKey,
 } from "../src/index.ts";
+import type { LatestSample } from "../src/store.ts";
 import { arbitraryBits, arbitraryEdits, valueOfBits } from "./support/arbitrary-samples.ts";
 import { check, nightly } from "./support/check.ts";
 

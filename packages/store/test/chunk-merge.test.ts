@@ -1,7 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
-import { compareBits, type Kind, mergeColumns, type SeriesColumn } from "../src/index.ts";
+import { mergeColumns } from "../src/chunk/merge-columns.ts";
+import type { Kind, SeriesColumn } from "../src/index.ts";
+import { compareBits } from "../src/sample/fold.ts";
 import { bitsOfValues, valuesOfBits } from "./support/arbitrary-columns.ts";
 import { arbitraryBits, arbitraryFlags, arbitraryKind } from "./support/arbitrary-samples.ts";
 import { check } from "./support/check.ts";

@@ -1,7 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ColumnBuilder, fragmentsOfColumns, murmur3 } from "../src/driver.ts";
-import { compareSamples, encodeSamples, type Sample, type SeriesColumn, seriesKey } from "../src/index.ts";
+import { murmur3 } from "../src/bytes/murmur3.ts";
+import { fragmentsOfColumns } from "../src/fragment/column-fragments.ts";
+import { compareSamples, type Sample, type SeriesColumn, seriesKey } from "../src/index.ts";
+import { ColumnBuilder } from "../src/read/columns.ts";
+import { encodeSamples } from "../src/sample/encode-samples.ts";
 import { arbitraryBits, valueOfBits } from "./support/arbitrary-samples.ts";
 import { check } from "./support/check.ts";
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { Catalogue } from "../src/driver.ts";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { ConflictGuard } from "../src/conflicts/conflict-guard.ts";
 import { type Fragment, fragmentFromSamples, type HostRuns } from "../src/index.ts";
-import { ConflictGuard } from "../src/internal.ts";
 
 const stored = { status: "stored", durability: "memory", copies: 1 } as const;
 const reportAt = (timestampMs: number, value: number): Fragment => ({

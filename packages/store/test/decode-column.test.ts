@@ -1,7 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { ByteWriter } from "../src/bytes/byte-writer.ts";
 import { method } from "../src/chunk/column-format.ts";
-import { ByteWriter, decodeColumn, writeColumn } from "../src/driver.ts";
+import { decodeColumn } from "../src/chunk/decode-column.ts";
+import { writeColumn } from "../src/chunk/write-column.ts";
 import { StoreError } from "../src/index.ts";
 import { arbitraryColumns, bitsOfValues, Random } from "./support/arbitrary-columns.ts";
 import { check } from "./support/check.ts";

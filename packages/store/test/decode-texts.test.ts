@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { decodeSamples, encodeSamples, Kind } from "../src/index.ts";
+import { decodeSamples, Kind } from "../src/index.ts";
+import { encodeSamples } from "../src/sample/encode-samples.ts";
 
 it("tells texts apart whose bytes have the same hash, or are the codes of another text's characters", () => {
   const values = ["Aa", "BB", "Aa", "é", "Ã©", "é", "x".repeat(65)];

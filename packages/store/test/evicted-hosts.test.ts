@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { Catalogue, listMetricsInTurns } from "../src/driver.ts";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { listMetricsInTurns } from "../src/catalogue/metric-list.ts";
 import type { Kind, Series } from "../src/index.ts";
 
 const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));

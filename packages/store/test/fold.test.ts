@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { compareBits, compareSamples, type Sample, valueBits } from "../src/index.ts";
+import { compareSamples, type Sample } from "../src/index.ts";
+import { compareBits, valueBits } from "../src/sample/fold.ts";
 import { arbitraryBits, arbitraryFlags, edgeBits, valueOfBits } from "./support/arbitrary-samples.ts";
 import { check } from "./support/check.ts";
 

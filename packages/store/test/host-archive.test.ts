@@ -1,14 +1,11 @@
-import { compileMatchers, fragmentFromSamples, type Matcher } from "@mon/store";
-import {
-  Catalogue,
-  type HostArchive,
-  latestOfHosts,
-  listMetricsInTurns,
-  selectSeriesInTurns,
-} from "@mon/store/driver";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { type HostArchive, latestOfHosts } from "../src/catalogue/host-archive.ts";
+import { listMetricsInTurns } from "../src/catalogue/metric-list.ts";
+import { selectSeriesInTurns } from "../src/catalogue/selection.ts";
 import { SeriesFilter } from "../src/catalogue/series-filter.ts";
+import { compileMatchers, fragmentFromSamples, type Matcher } from "../src/index.ts";
 
 const hostCount = 1_000;
 const breathe = async (): Promise<void> => {};

@@ -1,5 +1,5 @@
-import { HostRecords, hostHash } from "@mon/store/driver";
 import { expect, it } from "vitest";
+import { HostRecords, hostHash } from "../src/catalogue/host-records.ts";
 
 /** Returns two ids whose hashes collide in the cache. */
 function twins(): [string, string] {

@@ -1,13 +1,13 @@
 import { expect, it } from "vitest";
-import { hourlyRuleHostId } from "../src/index.ts";
 import {
   canaryHostId,
   historyHostId,
+  hourlyRuleHostId,
   isInternalHost,
   isPastRuleHost,
   isUnlistedHost,
   ruleHostId,
-} from "../src/internal.ts";
+} from "../src/internal-hosts.ts";
 
 const atMs = Date.parse("2026-01-05T07:30:00Z");
 const baseId = ruleHostId("rules", "web-4");

@@ -1,13 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Catalogue, Layout, WordBuffer } from "../src/driver.ts";
-import {
-  decodeSamples,
-  encodeSamples,
-  type Fragment,
-  fragmentFromSamples,
-  type Sample,
-} from "../src/index.ts";
+import { WordBuffer } from "../src/bytes/word-buffer.ts";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { decodeSamples, type Fragment, fragmentFromSamples, type Sample } from "../src/index.ts";
+import { encodeSamples } from "../src/sample/encode-samples.ts";
+import { Layout } from "../src/sample/layout.ts";
 import { arbitraryBits, arbitraryEdits, arbitrarySamples, valueOfBits } from "./support/arbitrary-samples.ts";
 import { check, nightly } from "./support/check.ts";
 

@@ -1,8 +1,10 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { type BackupSource, createBackup, verifyBackup } from "../src/backup.ts";
-import { allTime, blockMs, blockStart, type Loss, StoreError } from "../src/index.ts";
-import { LossLedger } from "../src/internal.ts";
+import { blockMs, blockStart, StoreError } from "../src/index.ts";
+import type { Loss } from "../src/loss/loss.ts";
+import { LossLedger } from "../src/loss/loss-ledger.ts";
+import { allTime } from "../src/sample/time-range.ts";
 
 const loss: Loss = {
   id: "segment",

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { distinctReasons } from "../src/internal.ts";
+import { distinctReasons } from "../src/loss/loss-reasons.ts";
 
 const gap = (port: number, from: number, to: number): string =>
   `redis at 127.0.0.1:${port} came back with an older copy of its data: samples from ${new Date(from).toISOString()} to ${new Date(to).toISOString()} may be missing`;

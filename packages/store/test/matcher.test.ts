@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { compileMatchers, type Matcher, type MatchType, matcherLimits } from "../src/index.ts";
-import { compileShortMatchers } from "../src/internal.ts";
+import { compileMatchers, type Matcher } from "../src/index.ts";
+import { compileShortMatchers, type MatchType, matcherLimits } from "../src/matcher/matcher.ts";
 import { check } from "./support/check.ts";
 
 const series = {

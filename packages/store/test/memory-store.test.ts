@@ -1,5 +1,5 @@
-import { MemoryStore } from "@mon/store";
-import { storeConformance } from "@mon/store/conformance";
+import { storeConformance } from "../src/conformance.ts";
+import { MemoryStore } from "../src/index.ts";
 
 storeConformance("MemoryStore", {
   checksConflicts: true,

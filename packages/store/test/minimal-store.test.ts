@@ -1,5 +1,5 @@
-import { MemoryStore, type MetricStore } from "@mon/store";
-import { storeConformance } from "@mon/store/conformance";
+import { storeConformance } from "../src/conformance.ts";
+import { MemoryStore, type MetricStore } from "../src/index.ts";
 
 storeConformance("a store without any optional member", {
   async setup(options): Promise<MetricStore> {

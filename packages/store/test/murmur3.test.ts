@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { murmur3 } from "../src/driver.ts";
+import { murmur3 } from "../src/bytes/murmur3.ts";
 import { check } from "./support/check.ts";
 import { murmur3Oracle } from "./support/murmur3-oracle.ts";
 

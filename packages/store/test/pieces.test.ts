@@ -1,6 +1,14 @@
-import { blockStart, encodeChunk, type Fragment, fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
-import { ColumnBuilder, isIntact, type Piece } from "@mon/store/driver";
 import { expect, it } from "vitest";
+import { isIntact, type Piece } from "../src/fragment/piece.ts";
+import {
+  blockStart,
+  encodeChunk,
+  type Fragment,
+  fragmentFromSamples,
+  Kind,
+  MemoryStore,
+} from "../src/index.ts";
+import { ColumnBuilder } from "../src/read/columns.ts";
 
 it("removes exactly the fragments that are named, and not their neighbours", async () => {
   await using store = new MemoryStore();

@@ -1,8 +1,11 @@
-import { type HostRuns, MemoryStore, type Reduction, type SampleSelector, selectByHost } from "@mon/store";
-import { CellReducer, type RunSamples } from "@mon/store/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { checkReductions } from "../src/conformance/reduction-claims.ts";
 import { Subject } from "../src/conformance/subject.ts";
+import { type HostRuns, MemoryStore, type SampleSelector } from "../src/index.ts";
+import { CellReducer } from "../src/read/cell-reducer.ts";
+import type { RunSamples } from "../src/read/packed-runs.ts";
+import type { Reduction } from "../src/read/reduction.ts";
+import { selectByHost } from "../src/read/select-by-host.ts";
 
 type Reduce = (run: RunSamples, reduction: Reduction) => RunSamples;
 

@@ -1,7 +1,9 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { Layout, SampleFrame, stripValues } from "../src/driver.ts";
-import { decodeSamples, encodeSamples, Kind, type Sample } from "../src/index.ts";
+import { decodeSamples, Kind, type Sample } from "../src/index.ts";
+import { encodeSamples } from "../src/sample/encode-samples.ts";
+import { Layout } from "../src/sample/layout.ts";
+import { SampleFrame, stripValues } from "../src/sample/sample-frame.ts";
 
 const seed = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };
 

@@ -1,16 +1,11 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
-import { haveSameSeries, SampleReader } from "../src/driver.ts";
-import {
-  decodeSamples,
-  encodeSamples,
-  type Sample,
-  type Series,
-  StoreError,
-  seriesKey,
-  valueBits,
-} from "../src/index.ts";
+import { haveSameSeries } from "../src/fragment/newest-fragment.ts";
+import { decodeSamples, type Sample, type Series, StoreError, seriesKey } from "../src/index.ts";
+import { encodeSamples } from "../src/sample/encode-samples.ts";
+import { valueBits } from "../src/sample/fold.ts";
+import { SampleReader } from "../src/sample/sample-reader.ts";
 import {
   arbitraryBits,
   arbitraryBytes,

@@ -1,7 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
-import { decodeSamples, encodeSamples, Kind, type Sample, StoreError } from "../src/index.ts";
+import { decodeSamples, Kind, type Sample, StoreError } from "../src/index.ts";
+import { encodeSamples } from "../src/sample/encode-samples.ts";
 import {
   arbitraryBytes,
   arbitraryEdits,

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { selectInBatches } from "../src/driver.ts";
 import type { HostRuns, HostSeries, TimeRange } from "../src/index.ts";
+import { selectInBatches } from "../src/read/select-in-batches.ts";
 
 const series = { name: "up", labels: [], kind: 1 } as const;
 const stepMs = 15_000;

@@ -1,6 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Catalogue, listHosts, listMetrics, selectSeries } from "../src/driver.ts";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { listHosts } from "../src/catalogue/host-list.ts";
+import { listMetrics } from "../src/catalogue/metric-list.ts";
+import { selectSeries } from "../src/catalogue/selection.ts";
 import { fragmentFromSamples, type Sample } from "../src/index.ts";
 import { check } from "./support/check.ts";
 

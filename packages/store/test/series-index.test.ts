@@ -1,20 +1,22 @@
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { listMetrics } from "../src/catalogue/metric-list.ts";
+import { selectSeries } from "../src/catalogue/selection.ts";
 import { inTurns, StepBudget } from "../src/catalogue/turns.ts";
-import { Catalogue, listMetrics, selectSeries } from "../src/driver.ts";
 import {
   type Fragment,
   fragmentFromSamples,
   type Kind,
   type Label,
   type Matcher,
-  type MatchType,
   type MetricEntry,
   type Sample,
   type Series,
   type SeriesSelector,
   seriesKey,
 } from "../src/index.ts";
+import type { MatchType } from "../src/matcher/matcher.ts";
 import { check, nightly } from "./support/check.ts";
 
 /** A naive model of the index, which scans the series of all hosts for each query. */

@@ -1,5 +1,5 @@
-import { MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
+import { MemoryStore } from "../src/index.ts";
 
 it("trims a host that has no data by when it was described last", async () => {
   let nowMs = 1_000;

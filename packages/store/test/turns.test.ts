@@ -1,15 +1,11 @@
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
+import { latestInTurns } from "../src/catalogue/latest-values.ts";
+import { listMetrics, listMetricsInTurns } from "../src/catalogue/metric-list.ts";
+import { selectSeries, selectSeriesInTurns } from "../src/catalogue/selection.ts";
 import { SeriesTable } from "../src/catalogue/series-table.ts";
 import { turnSteps } from "../src/catalogue/turns.ts";
-import {
-  Catalogue,
-  latestInTurns,
-  listMetrics,
-  listMetricsInTurns,
-  selectSeries,
-  selectSeriesInTurns,
-} from "../src/driver.ts";
 import {
   fragmentFromSamples,
   type Matcher,

@@ -1,6 +1,6 @@
 /** What the brokers of the healing benchmark hold: closed hours of hosts, each packed as one chunk. */
 import { blockMs, blockStart, encodeChunk, Kind, type Partition, type SeriesColumn } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import type { Piece } from "@mon/store/internal";
 import { seriesOf, timestampsOf } from "../queries/fleet/workload.ts";
 import { createRandom } from "../random.ts";
 

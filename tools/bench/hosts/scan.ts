@@ -1,6 +1,7 @@
 import { execFile, spawnSync } from "node:child_process";
 import { promisify } from "node:util";
-import { defaultScanPaceOptions, Scan, type ScanPaceOptions } from "@mon/hostmgr/hosts";
+import { Scan } from "@mon/hostmgr/hosts";
+import { defaultScanPaceOptions, type ScanPaceOptions } from "@mon/hostmgr/internal";
 import { createScanDialer, systemClock } from "@mon/hostmgr-node";
 import { agentsAt } from "../../harness/test-agents.ts";
 

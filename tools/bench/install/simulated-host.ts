@@ -1,4 +1,5 @@
-import type { ReportInput, SampleInput, SampleKind } from "@mon/client";
+import type { ReportInput, SampleInput } from "@mon/client";
+import type { SampleKind } from "@mon/client/internal";
 import { createRandom } from "../random.ts";
 
 /** Time between two reports of an agent, by default. */

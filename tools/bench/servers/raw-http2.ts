@@ -1,6 +1,7 @@
 /** The cheapest baseline: a `node:http2` server that only splits and counts messages, and sends an empty response to each. */
 import type { ServerHttp2Stream } from "node:http2";
-import { FrameReader, frameHeadBytes } from "@mon/proto/frames";
+import { frameHeadBytes } from "@mon/base/internal";
+import { FrameReader } from "@mon/proto/frames";
 import { createHttp2Server, open } from "./http2-server.ts";
 
 function serve(stream: ServerHttp2Stream): void {

@@ -1,4 +1,8 @@
-import { checkLinearizability, type Operation, type SequentialModel } from "@mon/raft/testing";
+import {
+  checkLinearizability,
+  type Operation,
+  type SequentialModel,
+} from "../../../packages/raft/src/testing/linearizability.ts";
 
 /** An operation on the tokens of one group. A token is identified by its note, which is unique. */
 export type TokenInput =

@@ -11,7 +11,7 @@ import {
   type MemberFacts,
   type StoreScope,
 } from "@mon/cluster";
-import type { ClusterMember } from "@mon/cluster-node/internal";
+import type { ClusterMember } from "@mon/cluster-node";
 import { AdminService } from "@mon/proto";
 import {
   MemoryLogStore,
@@ -22,7 +22,7 @@ import {
   type Status,
   type Transport,
 } from "@mon/raft";
-import { type SeededRandom, SimProcess, type VirtualLoop } from "@mon/raft/testing";
+import type { SeededRandom } from "@mon/raft/testing";
 import { createClusterService } from "../../../packages/broker-parts/cluster-node/src/members/cluster-service.ts";
 import { admit } from "../../../packages/broker-parts/cluster-node/src/members/departures.ts";
 import {
@@ -33,6 +33,7 @@ import {
   MembershipReconciler,
   type MembershipReconcilerDeps,
 } from "../../../packages/broker-parts/cluster-node/src/members/membership-reconciler.ts";
+import { SimProcess, type VirtualLoop } from "../../../packages/raft/src/testing/virtual-loop.ts";
 import { SimCopies } from "./copies.ts";
 import type { Disk } from "./disk.ts";
 

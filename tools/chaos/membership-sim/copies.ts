@@ -1,8 +1,9 @@
 import { type ClusterCommand, ClusterRefusal, type ClusterState } from "@mon/cluster";
 import { RaftError } from "@mon/raft";
-import type { SeededRandom, SimProcess } from "@mon/raft/testing";
+import type { SeededRandom } from "@mon/raft/testing";
 import { HandOver, type HandOverDeps, ReplicationError, RingView, Topology } from "@mon/replication";
 import type { Partition } from "@mon/store";
+import type { SimProcess } from "../../../packages/raft/src/testing/virtual-loop.ts";
 import type { Disk } from "./disk.ts";
 
 /** The broker whose copies are moved. */

@@ -1,5 +1,5 @@
 import { MemoryStableStore } from "@mon/raft";
-import { LogImage } from "@mon/raft/testing";
+import { LogImage } from "@mon/raft/internal";
 
 /** A data directory. */
 export class Disk {

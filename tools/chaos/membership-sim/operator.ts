@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { MemberState } from "@mon/proto";
-import { isVoter } from "@mon/raft";
+import { isVoter } from "@mon/raft/internal";
 import { type RemovalDeps, runRemoval } from "../../../apps/monctl/src/removal.ts";
 import { scaledMembers } from "../../../packages/broker-parts/cluster-node/src/scaling/scaled-members.ts";
 import type { SimBroker } from "./broker.ts";

@@ -1,5 +1,5 @@
 import { voterCount } from "@mon/cluster";
-import { isJoint } from "@mon/raft";
+import { isJoint } from "@mon/raft/internal";
 import { Placement } from "@mon/replication";
 import type { SimBroker } from "./broker.ts";
 import { blockStartMs } from "./copies.ts";

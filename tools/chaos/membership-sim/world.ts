@@ -1,7 +1,8 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { ClusterRefusal, type StoreScope } from "@mon/cluster";
 import { MemoryNetwork } from "@mon/raft";
-import { SeededRandom, SimProcess, VirtualLoop } from "@mon/raft/testing";
+import { SeededRandom } from "@mon/raft/testing";
+import { SimProcess, VirtualLoop } from "../../../packages/raft/src/testing/virtual-loop.ts";
 import { formCommand, SimBroker } from "./broker.ts";
 import { Disk } from "./disk.ts";
 

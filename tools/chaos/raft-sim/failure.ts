@@ -1,4 +1,5 @@
-import { minimise, type SimulationOptions, type SimulationResult } from "@mon/raft/testing";
+import type { SimulationOptions, SimulationResult } from "@mon/raft/testing";
+import { minimise } from "../../../packages/raft/src/testing/minimise.ts";
 import { keepRegression } from "./regressions.ts";
 
 /**

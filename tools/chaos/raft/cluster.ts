@@ -1,6 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ConfChangeStep, Status } from "@mon/raft";
+import type { Status } from "@mon/raft";
+import type { ConfChangeStep } from "@mon/raft/internal";
 import type { Network } from "../../harness/network.ts";
 import { Proxies } from "../../harness/proxies.ts";
 import { operate } from "../../harness/raft-service/client.ts";

@@ -3,7 +3,7 @@ import {
   type LinearizabilityVerdict,
   type Operation,
   type SequentialModel,
-} from "@mon/raft/testing";
+} from "../../../packages/raft/src/testing/linearizability.ts";
 
 /** An operation on one key. */
 export interface RegisterInput {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ConfChangeStep } from "@mon/raft";
+import type { ConfChangeStep } from "@mon/raft/internal";
 import type { SeededRandom } from "@mon/raft/testing";
 import type { Cluster } from "./cluster.ts";
 import { cutsOf, type Fault } from "./fault.ts";

@@ -1,4 +1,5 @@
-import type { PlainRedisStore, RedisLayout, RedisStore } from "@mon/redis-store";
+import type { PlainRedisStore, RedisStore } from "@mon/redis-store";
+import type { RedisLayout } from "@mon/redis-store/internal";
 import { Redis } from "ioredis";
 import type { RedisDeployment } from "../../harness/redis/deployment.ts";
 import type { RedisServer } from "../../harness/redis/redis-server.ts";

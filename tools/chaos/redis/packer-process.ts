@@ -1,6 +1,7 @@
 /** A process that packs a store, and optionally kills itself at a given step. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { RedisStore, type Servers } from "@mon/redis-store";
+import { RedisStore } from "@mon/redis-store";
+import type { Servers } from "@mon/redis-store/internal";
 import type { PackingTask } from "./packing-step.ts";
 
 const { servers, prefix, step, nth = 1 } = JSON.parse(process.env.MON_PACKING_TASK!) as PackingTask;

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { SeededRandom } from "@mon/raft/testing";
-import { PlainRedisStore, type RedisLayout, RedisStore } from "@mon/redis-store";
+import { PlainRedisStore, RedisStore } from "@mon/redis-store";
+import type { RedisLayout } from "@mon/redis-store/internal";
 import { StoreError } from "@mon/store";
 import { type RedisDeployment, serversOf } from "../../harness/redis/deployment.ts";
 import { BrokerStore } from "./broker-store.ts";

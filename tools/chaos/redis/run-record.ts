@@ -1,4 +1,4 @@
-import type { RedisLayout } from "@mon/redis-store";
+import type { RedisLayout } from "@mon/redis-store/internal";
 import type { RoundCounts } from "../driver.ts";
 import { type DatedRun, datesOf, recordRun, tableOf } from "../recorded-runs.ts";
 

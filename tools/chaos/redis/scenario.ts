@@ -1,4 +1,4 @@
-import type { RedisLayout } from "@mon/redis-store";
+import type { RedisLayout } from "@mon/redis-store/internal";
 import type { DeploymentKind } from "../../harness/redis/deployment.ts";
 import type { BrokerStore } from "./broker-store.ts";
 import { blinkPrimary, killPrimary, pausePrimary } from "./failover.ts";

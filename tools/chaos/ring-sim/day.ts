@@ -1,4 +1,5 @@
-import { bucketStart, createRing, type HashRing, type MemberOptions, movementAt, plan } from "@mon/hashring";
+import { createRing, type HashRing, type MemberOptions, movementAt, plan } from "@mon/hashring";
+import { bucketStart } from "@mon/hashring/internal";
 import { createRandom } from "../../bench/random.ts";
 
 /** The parameters of a simulated day. */

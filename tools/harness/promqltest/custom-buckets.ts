@@ -1,5 +1,6 @@
-import { type Labels, parseNumber } from "@mon/promql";
+import type { Labels } from "@mon/promql";
 import { customBucketsSchema, type Histogram, ResetHint } from "@mon/promql/histograms";
+import { parseNumber } from "@mon/promql/internal";
 import type { SeriesLine } from "./script.ts";
 
 const suffix = /_(?:bucket|count|sum)$/;

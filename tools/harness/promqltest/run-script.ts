@@ -8,8 +8,8 @@ import {
   type SeriesValues,
   type VectorSample,
 } from "@mon/promql";
-import { formatHistogram, histogramSamples } from "@mon/promql/histograms";
-import { areEqualHistograms } from "@mon/promql/internal";
+import { histogramSamples } from "@mon/promql/histograms";
+import { areEqualHistograms, formatHistogram } from "@mon/promql/internal";
 import { withCustomBuckets } from "./custom-buckets.ts";
 import {
   type Evaluation,

@@ -1,6 +1,6 @@
-import { Labels, parse, parseDuration, parseNumber, parseString } from "@mon/promql";
+import { Labels, parse } from "@mon/promql";
 import type { Histogram } from "@mon/promql/histograms";
-import { parseHistogramSequence } from "@mon/promql/internal";
+import { parseDuration, parseHistogramSequence, parseNumber, parseString } from "@mon/promql/internal";
 
 /** The value of a series at one step, or undefined for a gap. */
 export type Value = number | ScriptHistogram | "stale" | undefined;

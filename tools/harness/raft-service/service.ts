@@ -1,4 +1,5 @@
-import { type ConfChangeStep, type NodeId, RaftError } from "@mon/raft";
+import { type NodeId, RaftError } from "@mon/raft";
+import type { ConfChangeStep } from "@mon/raft/internal";
 import type { Member } from "./member.ts";
 import type { Plant } from "./member-options.ts";
 import type { Answer } from "./wire.ts";

@@ -1,7 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
+import { frameHeadBytes } from "@mon/base/internal";
 import { BatchReader, defaultRules } from "@mon/intake";
 import { type ReportRequest, ReportRequestSchema, ReportSchema } from "@mon/proto";
-import { frameHeadBytes } from "@mon/proto/frames";
 import { ReportBatchSchema } from "@mon/proto/wire";
 import { fragmentId } from "@mon/store";
 import fc from "fast-check";

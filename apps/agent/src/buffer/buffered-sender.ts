@@ -1,4 +1,4 @@
-import { type Clock, monotonicNow, type Timer } from "@mon/base";
+import { type Clock, monotonicNow, type Timer } from "@mon/base/internal";
 import type { MonClient, SampleInput } from "@mon/client";
 import type { EncodedReport } from "@mon/client/internal";
 import type { Logger } from "pino";

@@ -1,9 +1,7 @@
 import { access, constants, type FileHandle, open, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { makeDirectory, restrictDirectory } from "@mon/base/internal";
-import { syncDirectory } from "@mon/base/node";
-import type { Count } from "@mon/client";
-import type { EncodedReport } from "@mon/client/internal";
+import { makeDirectory, restrictDirectory, syncDirectory } from "@mon/base/node";
+import type { Count, EncodedReport } from "@mon/client/internal";
 import { type BufferRecord, decodeRecord, encodeRecord, findRecords, recordVersion } from "./record.ts";
 import { DirectoryInUseError, SocketLock } from "./socket-lock.ts";
 

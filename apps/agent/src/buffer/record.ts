@@ -1,7 +1,6 @@
 /** The records of the disk buffer's files. `docs/formats/agent-buffer.md` describes the format. */
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from "node:zlib";
-import type { Count } from "@mon/client";
-import type { EncodedReport } from "@mon/client/internal";
+import type { Count, EncodedReport } from "@mon/client/internal";
 
 /** The version of the records that this agent writes, and the highest that it reads. */
 export const recordVersion = 1;

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { promisify } from "node:util";
 import { gunzip, gunzipSync } from "node:zlib";
-import { freeBuffer } from "@mon/base";
+import { freeBuffer } from "@mon/base/internal";
 
 /** The limit of a decompressed body if `body_size_limit` is not set: about a million series. */
 const defaultBodyBytesMax = 128 * 1_048_576;

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { replaceFile } from "@mon/base/internal";
+import { replaceFile } from "@mon/base/node";
 import type { Target } from "@mon/prometheus-config";
 
 /** One target of a host. */

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type MetricFamily, TextFormat } from "@mon/base/exposition";
+import { type MetricFamily, TextFormat } from "@mon/base/internal";
 import { DecimalReader } from "./decimal.ts";
 import type { Scrape } from "./scrape.ts";
 import type { Line, SeriesCache } from "./series-cache.ts";

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { replaceFile } from "@mon/base/internal";
+import { replaceFile } from "@mon/base/node";
 import { labelsKey, type Target } from "@mon/prometheus-config";
 import type { ClaimAnswer } from "../claims/claimant.ts";
 import type { Settings } from "../settings.ts";

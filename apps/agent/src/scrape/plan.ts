@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { assertDistinct, loadPrometheusConfig, staticTargets, targetOf } from "@mon/prometheus-config";
 import type { Logger } from "pino";
 import type { Settings } from "../settings.ts";

@@ -1,6 +1,6 @@
 import type { OutgoingHttpHeaders } from "node:http";
-import { formatDuration } from "@mon/base";
-import { HttpClient, redactedUrl } from "@mon/http-client";
+import { formatDuration } from "@mon/base/internal";
+import { HttpClient, redactedUrl } from "@mon/http-client/internal";
 import type { Target } from "@mon/prometheus-config";
 import { receiveBody } from "./body.ts";
 

@@ -1,4 +1,4 @@
-import { type Clock, monotonicNow, type Timer } from "@mon/base";
+import { type Clock, monotonicNow, type Timer } from "@mon/base/internal";
 import type { Target } from "@mon/prometheus-config";
 import type { ScrapeRejection } from "./rejection-tally.ts";
 import { refusedScrape, type ScrapeOutput, type ScrapeResult, TargetScraper } from "./target-scraper.ts";

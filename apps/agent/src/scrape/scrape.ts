@@ -1,4 +1,4 @@
-import { type PrintedSample, parseSeries } from "@mon/base/exposition";
+import { type PrintedSample, parseSeries } from "@mon/base/internal";
 import type { Target } from "@mon/prometheus-config";
 import type { ScrapeRejection } from "./rejection-tally.ts";
 import type { ReportWriter } from "./scrape-reports.ts";

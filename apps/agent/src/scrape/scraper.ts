@@ -4,7 +4,7 @@ import { systemClock } from "@mon/base/node";
 import type { MonClient } from "@mon/client";
 import { reportBytes } from "@mon/client/internal";
 import { createTargetSource } from "@mon/hostmgr-node/targets";
-import { redactedText, redactedUrl } from "@mon/http-client";
+import { redactedText, redactedUrl } from "@mon/http-client/internal";
 import type { Target } from "@mon/prometheus-config";
 import type { Logger } from "pino";
 import type { ClaimAnswer, Claimant } from "../claims/claimant.ts";

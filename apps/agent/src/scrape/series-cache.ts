@@ -1,4 +1,4 @@
-import type { SampleKind } from "@mon/client";
+import type { SampleKind } from "@mon/client/internal";
 import { compareKeys } from "./series-key.ts";
 
 /** A series of a target, after relabeling. */

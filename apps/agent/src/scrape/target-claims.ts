@@ -1,4 +1,4 @@
-import { isLocalAddress } from "@mon/base/address";
+import { isLocalAddress } from "@mon/base/internal";
 import type { MonClient } from "@mon/client";
 import { labelsKey, type Target } from "@mon/prometheus-config";
 import type { Claimant } from "../claims/claimant.ts";

@@ -1,4 +1,4 @@
-import { monotonicNow, type Timer } from "@mon/base";
+import { monotonicNow, type Timer } from "@mon/base/internal";
 import {
   distinctTargets,
   type Job,

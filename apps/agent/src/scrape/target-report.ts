@@ -1,5 +1,5 @@
 import type { TargetReport } from "@mon/client";
-import { isSecretParameter, redactedText, redactedUrl } from "@mon/http-client";
+import { isSecretParameter, redactedText, redactedUrl } from "@mon/http-client/internal";
 import { sortedLabels } from "@mon/prometheus-config";
 import { type ScrapeTarget, TargetState } from "@mon/proto";
 import type { Discovered } from "./job-targets.ts";

@@ -1,6 +1,6 @@
 import type { MetricDescription } from "@mon/client";
 import type { EncodedReport } from "@mon/client/internal";
-import { failureText } from "@mon/http-client";
+import { failureText } from "@mon/http-client/internal";
 import { isOpenMetrics, type Target } from "@mon/prometheus-config";
 import { freeBody } from "./body.ts";
 import { LineReader } from "./lines.ts";

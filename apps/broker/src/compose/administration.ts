@@ -10,10 +10,15 @@ import {
 import type { Scaling } from "@mon/cluster-node/member";
 import { isGuarded } from "@mon/config";
 import type { ConfigNode } from "@mon/config-node";
-import type { ClaimNode } from "@mon/host-watch/internal";
-import { AccessControl, type CallerServices, createAccessService, createAdminService } from "@mon/server";
-import { MemoryOutlook } from "@mon/server/internal";
-import { tokensPart } from "@mon/shared-state/internal";
+import type { ClaimNode } from "@mon/host-watch";
+import {
+  AccessControl,
+  type CallerServices,
+  createAccessService,
+  createAdminService,
+  MemoryOutlook,
+} from "@mon/server";
+import { tokensPart } from "@mon/shared-state";
 import { memoryBoundsBytes } from "../memory.ts";
 import { composeCapacity } from "./capacity.ts";
 import type { Context } from "./context.ts";

@@ -1,8 +1,7 @@
 import { existsSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
-import { openRuleSeries, openSeries } from "@mon/query-node";
-import { evaluateRule, withReachableShards } from "@mon/query-node/internal";
+import { evaluateRule, openRuleSeries, openSeries, withReachableShards } from "@mon/query-node";
 import { clusterForAlerts } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";

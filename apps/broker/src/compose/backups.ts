@@ -1,4 +1,4 @@
-import { backupOf, sharedParts } from "@mon/shared-state/internal";
+import { backupOf, sharedParts } from "@mon/shared-state";
 import type { BackupDocument, BackupState } from "@mon/store-node";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";

@@ -1,5 +1,5 @@
-import { evaluateRule, openHostSeries } from "@mon/query-node/internal";
-import { Canary } from "@mon/store-node/internal";
+import { evaluateRule, openHostSeries } from "@mon/query-node";
+import { Canary } from "@mon/store-node";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Deletes } from "./deletes.ts";

@@ -1,5 +1,5 @@
 import { statfs } from "node:fs/promises";
-import { latestWithin } from "@mon/base/internal";
+import { latestWithin } from "@mon/base/node";
 import { CopySize } from "@mon/cluster-node";
 import type { StoreSize } from "@mon/proto";
 import type { CallerServices } from "@mon/server";

@@ -1,10 +1,9 @@
 import { externalLabelsOf } from "@mon/alert-node";
-import { commonCommandVersion, safeDefaultsSince } from "@mon/cluster/internal";
-import { ClaimNode, SiteLabels } from "@mon/host-watch/internal";
-import { isSendersOwn } from "@mon/prometheus/internal-ha";
-import { openSeries } from "@mon/query-node";
-import { evaluateRule } from "@mon/query-node/internal";
-import { externalLabelsPart } from "@mon/shared-state/internal";
+import { commonCommandVersion, safeDefaultsSince } from "@mon/cluster";
+import { ClaimNode, SiteLabels } from "@mon/host-watch";
+import { isSendersOwn } from "@mon/prometheus";
+import { evaluateRule, openSeries } from "@mon/query-node";
+import { externalLabelsPart } from "@mon/shared-state";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Queries } from "./queries.ts";

@@ -2,12 +2,12 @@
 
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { AlertCluster } from "@mon/alert-node";
-import type { ClusterMember } from "@mon/cluster-node/internal";
+import type { ClusterMember } from "@mon/cluster-node";
 import type { ConfigNode } from "@mon/config-node";
 import type { HostNode } from "@mon/host-watch";
-import { AlertPeerService, ConfigPeerService, HostPeerService, ScanPeerService } from "@mon/proto";
+import { AlertPeerService, ConfigPeerService, HostPeerService, ScanPeerService } from "@mon/proto/internal";
 import type { clusterFactsOf } from "@mon/server";
-import type { LossNode } from "@mon/store-node/internal";
+import type { LossNode } from "@mon/store-node";
 
 /** The type of a service's dependency `cluster`. */
 type ClusterOf<Service extends new (deps: never) => unknown> = ConstructorParameters<Service>[0] extends {

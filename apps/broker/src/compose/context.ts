@@ -1,16 +1,14 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { Authority } from "@mon/certificates";
-import type { PeerTls } from "@mon/cluster-node";
-import type { ClusterMember } from "@mon/cluster-node/internal";
+import type { ClusterMember, PeerTls } from "@mon/cluster-node";
 import type { BrokerConfig } from "@mon/config";
 import type { LocalConfig } from "@mon/config-node";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
 import type { AuditLog, BrokerIdentity } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
-import type { Page, TlsFiles } from "@mon/server";
-import type { OwnAgent } from "@mon/server/internal";
-import { type SharedLog, UnusedFiles } from "@mon/shared-state/internal";
-import type { CompleteStore } from "@mon/store";
+import type { OwnAgent, Page, TlsFiles } from "@mon/server";
+import { type SharedLog, UnusedFiles } from "@mon/shared-state";
+import type { CompleteStore } from "@mon/store/internal";
 import type { CreatedStore, Migrations } from "@mon/store-node";
 import { version } from "../version.ts";
 

@@ -1,6 +1,5 @@
 import type { ConfigNode } from "@mon/config-node";
-import { type CallerServices, createFleetResources } from "@mon/server";
-import { callOf, runQuery } from "@mon/server/internal";
+import { type CallerServices, callOf, createFleetResources, runQuery } from "@mon/server";
 import type { Hosts } from "./hosts.ts";
 import type { Queries } from "./queries.ts";
 

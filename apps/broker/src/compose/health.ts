@@ -5,15 +5,17 @@ import type { HostNode } from "@mon/host-watch";
 import { Collisions } from "@mon/intake";
 import type { QuerySource } from "@mon/query";
 import {
+  AvailabilityPeers,
   BrokerAvailability,
+  ConnectionRefusals,
   certificateFactsOf,
   clusterFactsOf,
   collisionFactsOf,
   Lifecycle,
   Readiness,
+  ReadReadiness,
   RefusedNames,
 } from "@mon/server";
-import { AvailabilityPeers, ConnectionRefusals, ReadReadiness } from "@mon/server/internal";
 import type { StoreNode } from "@mon/store-node";
 import type { PrometheusFile } from "../prometheus-file.ts";
 import { clusterForHealth } from "./cluster-views.ts";

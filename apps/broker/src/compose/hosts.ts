@@ -1,7 +1,6 @@
-import { HostNode } from "@mon/host-watch";
-import { GroupNode, TargetNode } from "@mon/host-watch/internal";
+import { GroupNode, HostNode, TargetNode } from "@mon/host-watch";
 import { Liveness } from "@mon/server";
-import { hostsPart } from "@mon/shared-state/internal";
+import { hostsPart } from "@mon/shared-state";
 import { clusterForHosts } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";

@@ -1,12 +1,18 @@
 import { steadyClock } from "@mon/base/node";
-import { membersWithout } from "@mon/cluster";
-import { safeDefaultsSince } from "@mon/cluster/internal";
+import { membersWithout, safeDefaultsSince } from "@mon/cluster";
 import type { HostNode } from "@mon/host-watch";
 import { ByteBudget, Intake, type IntakeRules } from "@mon/intake";
-import { HaNode } from "@mon/prometheus/internal-ha";
-import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
-import { FailedWrites, LoadShedder, RejectionFile } from "@mon/server/internal";
-import { electionsPart, labelChangePart } from "@mon/shared-state/internal";
+import { HaNode } from "@mon/prometheus";
+import {
+  createHostLookup,
+  FailedWrites,
+  LoadShedder,
+  MetadataWriter,
+  MetricDescriptions,
+  RejectionFile,
+  Telemetry,
+} from "@mon/server";
+import { electionsPart, labelChangePart } from "@mon/shared-state";
 import { budgetsOf, intakeOptions } from "../intake-options.ts";
 import { LabelChangeNode } from "../label-change-node.ts";
 import type { Context } from "./context.ts";

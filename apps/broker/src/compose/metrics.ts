@@ -1,7 +1,6 @@
 import { addDurationHistograms } from "@mon/runtime";
-import { addCollisionMetrics, createMetrics } from "@mon/server";
-import { addRejectionMetrics, addSampleMetric } from "@mon/server/internal";
-import type { Canary } from "@mon/store-node/internal";
+import { addCollisionMetrics, addRejectionMetrics, addSampleMetric, createMetrics } from "@mon/server";
+import type { Canary } from "@mon/store-node";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Protocols } from "./protocols.ts";

@@ -1,5 +1,5 @@
 import type { AlertNode } from "@mon/alert-node";
-import type { ClaimNode } from "@mon/host-watch/internal";
+import type { ClaimNode } from "@mon/host-watch";
 import { CallerPorts, createBoardService, httpRoutes } from "@mon/server";
 import type { Administration } from "./administration.ts";
 import type { Context } from "./context.ts";

@@ -1,4 +1,4 @@
-import { Senders } from "@mon/clock-check/internal";
+import { Senders } from "@mon/clock-check";
 import {
   createMetricsRoute,
   createMetricsService,
@@ -7,7 +7,7 @@ import {
   WriterPeers,
 } from "@mon/otlp";
 import { createRemoteWrite } from "@mon/prometheus";
-import { MetricsService } from "@mon/proto/otlp";
+import { MetricsService } from "@mon/proto/internal";
 import type { Routes } from "@mon/rpc";
 import { type CallerServices, MonitorHandlers } from "@mon/server";
 import type { Context } from "./context.ts";

@@ -1,12 +1,16 @@
 import type { SharedWatches } from "@mon/cluster-node/member";
 import type { BrokerConfig } from "@mon/config";
-import { unlimitedSamples } from "@mon/config/internal";
+import { unlimitedSamples } from "@mon/config";
 import { createCountSamples, createRemoteRead } from "@mon/prometheus";
-import { ResultCache } from "@mon/query-node";
-import { PartNode, QueryRunner } from "@mon/query-node/internal";
+import { PartNode, QueryRunner, ResultCache } from "@mon/query-node";
 import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
-import { type CallerServices, createQueryService, type QueryDeps } from "@mon/server";
-import { QueryActivityNode, QueryLog } from "@mon/server/internal";
+import {
+  type CallerServices,
+  createQueryService,
+  QueryActivityNode,
+  type QueryDeps,
+  QueryLog,
+} from "@mon/server";
 import {
   createChangeService,
   createExportService,

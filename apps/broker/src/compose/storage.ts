@@ -1,12 +1,11 @@
 import type { Replication, Router } from "@mon/cluster-node/member";
 import { ByteBudget, type Intake, storedOf } from "@mon/intake";
 import { type QuerySource, StoreSource } from "@mon/query";
-import { reportingLosses } from "@mon/query-node/internal";
+import { reportingLosses } from "@mon/query-node";
 import { WatchHub } from "@mon/rpc";
 import { ReportAges } from "@mon/server";
 import type { Fragment } from "@mon/store";
-import { StoreNode } from "@mon/store-node";
-import { LossNode } from "@mon/store-node/internal";
+import { LossNode, StoreNode } from "@mon/store-node";
 import { budgetsOf, intakeRules } from "../intake-options.ts";
 import type { Backups } from "./backups.ts";
 import { ownStoreSize } from "./capacity.ts";

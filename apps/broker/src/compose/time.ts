@@ -1,5 +1,5 @@
-import type { Clock } from "@mon/base";
-import { ClockCheck, ClockWatch } from "@mon/clock-check/internal";
+import type { Clock } from "@mon/base/internal";
+import { ClockCheck, ClockWatch } from "@mon/clock-check";
 import type { Context } from "./context.ts";
 
 /** The broker's time, and how far it can be trusted. */

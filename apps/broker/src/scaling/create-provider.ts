@@ -1,7 +1,8 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import type { Authority } from "@mon/certificates";
-import type { ClusterMember } from "@mon/cluster-node/internal";
-import { type BrokerConfig, ConfigError } from "@mon/config";
+import type { ClusterMember } from "@mon/cluster-node";
+import type { BrokerConfig } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
 import { WebhookProvider } from "@mon/hostmgr-node";
 

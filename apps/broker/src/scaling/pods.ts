@@ -1,5 +1,5 @@
 import { KubeConfig } from "@kubernetes/client-node";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { KubernetesProvider } from "@mon/hostmgr-node/kubernetes";
 
 /** Creates a provider from the default kubeconfig or the pod's service account. @throws {RangeError} if that cannot be loaded */

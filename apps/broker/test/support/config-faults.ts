@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { Consensus } from "@mon/cluster-node/internal";
+import { Consensus } from "@mon/cluster-node";
 import { LocalConfig } from "@mon/config-node";
 import { Intake } from "@mon/intake";
-import { configPart } from "@mon/shared-state/internal";
+import { configPart } from "@mon/shared-state";
 
 /**
  * Preloaded into a broker: injects, once, the fault named in the file `fault` in its data directory. `fail` throws halfway through

@@ -1,4 +1,4 @@
-import { starterRules } from "@mon/alerts";
+import { starterRules } from "@mon/alerts/internal";
 
 /**
  * Preloaded into a broker: divides each `for`, interval, range, offset and duration literal of the starter rules by 30, so that five minutes

@@ -1,4 +1,4 @@
-import { AlertsFsm } from "@mon/alerts/agreed";
+import { AlertsFsm } from "@mon/alerts/internal";
 
 /** Preloaded into a broker: makes its alerts state machine skip the first command, so that its state diverges. */
 const { apply } = AlertsFsm.prototype;

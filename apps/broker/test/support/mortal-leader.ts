@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { Consensus } from "@mon/cluster-node/internal";
+import { Consensus } from "@mon/cluster-node";
 import type { ScalingCommand } from "@mon/hostmgr/scaling";
 import type { CallOptions } from "@mon/raft";
 

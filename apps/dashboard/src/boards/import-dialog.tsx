@@ -1,4 +1,4 @@
-import { textOf } from "@mon/config-file/text";
+import { textOf } from "@mon/config-file/internal";
 import { type Board, type BoardOmission, BoardService } from "@mon/proto";
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";

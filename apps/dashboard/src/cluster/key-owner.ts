@@ -1,4 +1,5 @@
-import { bucketStart, type HashRing, shardKey } from "@mon/hashring";
+import type { HashRing } from "@mon/hashring";
+import { bucketStart, shardKey } from "@mon/hashring/internal";
 import { isHostId } from "../hosts/host-id.ts";
 
 /** The owners of a host's reports at one time. */

@@ -6,7 +6,7 @@ import {
   type LoadFigure,
   loadQueries,
   type MachineLoss,
-} from "@mon/hostmgr/internal-capacity";
+} from "@mon/hostmgr/internal";
 import type { VNode } from "preact";
 import type { Query } from "../api/use-query.ts";
 import { PromqlChart } from "../charts/promql-chart.tsx";

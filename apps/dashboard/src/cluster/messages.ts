@@ -1,4 +1,4 @@
-import { scalingReasonText } from "@mon/hostmgr/scaling";
+import { scalingReasonText } from "@mon/hostmgr/internal";
 import { MemberState, ScalingPause } from "@mon/proto";
 import type { Catalogue } from "../i18n/language.ts";
 

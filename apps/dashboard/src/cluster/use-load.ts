@@ -5,7 +5,7 @@ import {
   type MachineLoss,
   machineLossesOf,
   readFigures,
-} from "@mon/hostmgr/internal-capacity";
+} from "@mon/hostmgr/internal";
 import { AdminService, MemberState, PeerHealth, TargetService } from "@mon/proto";
 import { evaluate } from "../api/promql.ts";
 import { type Query, useQuery } from "../api/use-query.ts";

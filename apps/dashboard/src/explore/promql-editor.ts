@@ -11,7 +11,7 @@ import { forEachDiagnostic } from "@codemirror/lint";
 import { Compartment, EditorState, type Extension } from "@codemirror/state";
 import { EditorView, keymap, placeholder } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
-import { maskIntervals } from "@mon/promql/internal-intervals";
+import { maskIntervals } from "@mon/promql/internal";
 import {
   type CompleteStrategy,
   LanguageType,

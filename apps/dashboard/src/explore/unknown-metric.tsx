@@ -1,4 +1,4 @@
-import { closestNames } from "@mon/base";
+import { closestNames } from "@mon/base/internal";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";

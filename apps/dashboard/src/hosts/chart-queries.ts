@@ -1,4 +1,5 @@
-import { hostResourceQueries, mountPointLabels } from "@mon/promql/host-resources";
+import { hostResourceQueries } from "@mon/promql/host-resources";
+import { mountPointLabels } from "@mon/promql/internal";
 
 export const CHARTS = ["cpu", "memory", "disk", "load", "network", "diskIo"] as const;
 export type ChartName = (typeof CHARTS)[number];

@@ -1,4 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { ConfigError } from "@mon/config-file/internal";
 import type { ConfigChangeOptionsSchema, ConfigOutcome, GetConfigResponse } from "@mon/proto";
 import type { Command } from "commander";
 import type { Broker } from "../broker.ts";
@@ -188,7 +189,7 @@ function settingsFrom(assignments: readonly string[]): Record<string, string> {
 
 async function settingsIn(file: string, { output }: Context): Promise<Record<string, string>> {
   const text = await readTextFile(file, file);
-  const [{ brokerSchema, ConfigError }, { homeOf, settingsOfFile }] = await Promise.all([
+  const [{ brokerSchema }, { homeOf, settingsOfFile }] = await Promise.all([
     import("@mon/config"),
     import("@mon/config/versions"),
   ]);

@@ -1,4 +1,4 @@
-import { isInvalidDocument } from "@mon/base/internal-errors";
+import { isInvalidDocument } from "@mon/base/internal";
 import type { LabelPair } from "@mon/prometheus/formats";
 import { type Command, Option } from "commander";
 import { type Choose, type Context, commonFormats } from "../context.ts";

@@ -1,5 +1,10 @@
-import { type RingState as ClusterRing, previewRing, ringOf } from "@mon/cluster";
-import { allowsZoneQuorum, coverageProblem } from "@mon/cluster/internal";
+import {
+  allowsZoneQuorum,
+  type RingState as ClusterRing,
+  coverageProblem,
+  previewRing,
+  ringOf,
+} from "@mon/cluster";
 import type { ListMembersResponse, ZoneQuorum } from "@mon/proto";
 import type { Command } from "commander";
 import { confirmed } from "../confirm.ts";

@@ -3,8 +3,7 @@ import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { formatHostAndPort, parseHostAndPort } from "@mon/base/address";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { formatHostAndPort, InvalidInputError, parseHostAndPort } from "@mon/base/internal";
 import { Authority, createKeyPair, provePossession } from "@mon/certificates";
 import {
   certifiedNameOf,

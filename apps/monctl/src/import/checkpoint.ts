@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { replaceFile } from "@mon/base/internal";
+import { replaceFile } from "@mon/base/node";
 import type { Context } from "../context.ts";
 import type { TimeRange } from "./series-filters.ts";
 import type { Step } from "./source.ts";

@@ -1,5 +1,5 @@
+import { isSampleLine, readExposition, sampleCountOf } from "@mon/prometheus";
 import { MalformedInput, readJsonLines, type SeriesSamples } from "@mon/prometheus/formats";
-import { isSampleLine, readExposition, sampleCountOf } from "@mon/prometheus/internal";
 import type { Context } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { formatNumber } from "../units.ts";

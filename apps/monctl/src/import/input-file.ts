@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { TextDecoder } from "node:util";
-import { decompress, isZstd } from "@mon/base/internal";
+import { decompress, isZstd } from "@mon/base/node";
 import { MalformedInput } from "@mon/prometheus/formats";
 import type { Context } from "../context.ts";
 import { MonctlError } from "../errors.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { Backoff } from "@mon/base";
+import { Backoff } from "@mon/base/internal";
 import type { Context } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { printable } from "../text.ts";

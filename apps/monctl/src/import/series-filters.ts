@@ -1,5 +1,5 @@
+import { sampleCountOf } from "@mon/prometheus";
 import { bitsOf, type LabelPair, type SeriesSamples } from "@mon/prometheus/formats";
-import { sampleCountOf } from "@mon/prometheus/internal";
 
 /** A range of timestamps that includes both ends. */
 export interface TimeRange {

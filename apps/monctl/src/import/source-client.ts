@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { decodedBody, failureText, HttpClient } from "@mon/http-client";
+import { decodedBody, failureText, HttpClient } from "@mon/http-client/internal";
 import { MonctlError } from "../errors.ts";
 
 /** The address and credentials of the source server. */

@@ -1,4 +1,4 @@
-import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal";
 import {
   MalformedInput,
   readChunkedResponse,

@@ -1,5 +1,5 @@
+import { sampleCountOf } from "@mon/prometheus";
 import { bitsOf, metricNameOf, type SeriesSamples, staleMarkerBits } from "@mon/prometheus/formats";
-import { sampleCountOf } from "@mon/prometheus/internal";
 
 /** The samples that were rejected for one reason. */
 export interface Rejected {

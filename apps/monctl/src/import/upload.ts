@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { encodeHistogram } from "@mon/prometheus";
 import type { SeriesSamples } from "@mon/prometheus/formats";
-import { encodeHistogram } from "@mon/prometheus/internal";
 import { type ImportedSeriesSchema, type ImportSeriesResponse, Kind } from "@mon/proto";
 import type { Context } from "../context.ts";
 import { isBrokerUnavailable, withRetries } from "./retries.ts";

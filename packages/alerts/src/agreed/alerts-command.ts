@@ -1,5 +1,4 @@
-import { asNewerVersion } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { asNewerVersion, InvalidInputError } from "@mon/base/internal";
 import type { Acknowledgement } from "../notify/acknowledgement.ts";
 import type { Silence } from "../notify/silence.ts";
 

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { asNewerVersion } from "@mon/base";
+import { asNewerVersion } from "@mon/base/internal";
 import type { Acknowledgement } from "../notify/acknowledgement.ts";
 import type { Silence } from "../notify/silence.ts";
 import {

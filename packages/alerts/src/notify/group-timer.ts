@@ -1,4 +1,4 @@
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 import type { GroupingOptions } from "./grouping.ts";
 
 /** The bounds of the exponential backoff for retrying a failed notification. */

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import type { HttpClientConfig, Secret } from "@mon/config-file/http";
+import type { HttpClientConfig, Secret } from "@mon/config-file/internal";
 import { alertmanagerMessage, type WebhookMessage } from "../notify/webhook-message.ts";
 import { parseNotificationTemplate } from "../template/alertmanager-functions.ts";
 import { type JsonRequest, type JsonResponse, postJson } from "./http-post.ts";

@@ -1,4 +1,4 @@
-import type { Secret } from "@mon/config-file/http";
+import type { Secret } from "@mon/config-file/internal";
 import { type ConfigSection, readSecret } from "@mon/config-file/internal";
 import { parseNotificationTemplate } from "../template/alertmanager-functions.ts";
 import { TemplateError } from "../template/template-error.ts";

@@ -1,4 +1,4 @@
-import type { HttpClientConfig, Secret, TlsConfig } from "@mon/config-file/http";
+import type { HttpClientConfig, Secret, TlsConfig } from "@mon/config-file/internal";
 import {
   type ConfigSection,
   readHttpClientConfig,

@@ -1,4 +1,4 @@
-import { parseYaml } from "@mon/config-file/yaml";
+import { parseYaml } from "@mon/config-file/internal";
 import type { ConfigEntry } from "./config-entry.ts";
 import type { Render } from "./notification-templates.ts";
 

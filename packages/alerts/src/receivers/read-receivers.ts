@@ -1,5 +1,4 @@
-import type { HttpClientConfig } from "@mon/config-file/http";
-import type { ConfigSection, Finding } from "@mon/config-file/internal";
+import type { ConfigSection, Finding, HttpClientConfig } from "@mon/config-file/internal";
 import { Attempt } from "./attempt.ts";
 import { ConfigEntry, type IntegrationKind } from "./config-entry.ts";
 import { type GlobalSettings, readGlobalSettings, readHttpConfig } from "./global-settings.ts";

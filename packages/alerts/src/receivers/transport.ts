@@ -1,4 +1,4 @@
-import type { HttpClientConfig, Secret, TlsConfig } from "@mon/config-file/http";
+import type { HttpClientConfig, Secret, TlsConfig } from "@mon/config-file/internal";
 
 /** The I/O of integrations. */
 export interface Transport {

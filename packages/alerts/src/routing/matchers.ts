@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import type { ConfigSection } from "@mon/config-file/internal";
 import type { Labels } from "@mon/promql";
 import type { Matcher } from "@mon/store";

@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import type { ConfigSection } from "@mon/config-file/internal";
 import { allLabels, groupingDefaults } from "../notify/grouping.ts";
 import { parseNotificationTemplate } from "../template/alertmanager-functions.ts";

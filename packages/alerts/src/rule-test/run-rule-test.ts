@@ -1,6 +1,5 @@
-import { formatNumber, Labels, type QueryOptions, type VectorSample } from "@mon/promql";
-import { formatHistogram } from "@mon/promql/histograms";
-import { areEqualHistograms } from "@mon/promql/internal";
+import { Labels, type QueryOptions, type VectorSample } from "@mon/promql";
+import { areEqualHistograms, formatHistogram, formatNumber } from "@mon/promql/internal";
 import { GroupEvaluator } from "../evaluate/group-evaluator.ts";
 import { MemoryRuleStore } from "../memory-rule-store.ts";
 import type { RuleGroup } from "../rules/rule.ts";

@@ -1,6 +1,6 @@
-import { isUtf8Name, Labels, parseNumber, parseString } from "@mon/promql";
+import { Labels } from "@mon/promql";
 import type { Histogram } from "@mon/promql/histograms";
-import { parseHistogramSequence } from "@mon/promql/internal";
+import { isUtf8Name, parseHistogramSequence, parseNumber, parseString } from "@mon/promql/internal";
 
 const string = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|${"`[^`]*`"}`;
 /** `name="value"`, `"quoted.name"="value"`, or a quoted metric name alone. */

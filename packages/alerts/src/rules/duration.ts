@@ -1,4 +1,4 @@
-import { parseDuration } from "@mon/promql";
+import { parseDuration } from "@mon/promql/internal";
 
 /** Prometheus requires the units of a duration in descending order, each at most once. */
 const durationPattern = /^(?=\d)(?:\d+y)?(?:\d+w)?(?:\d+d)?(?:\d+h)?(?:\d+m)?(?:\d+s)?(?:\d+ms)?$/;

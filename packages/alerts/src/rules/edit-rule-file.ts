@@ -1,7 +1,5 @@
-import { formatDuration } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { hasPrometheusRule } from "@mon/config-file/internal";
-import { parseYaml } from "@mon/config-file/yaml";
+import { formatDuration, InvalidInputError } from "@mon/base/internal";
+import { hasPrometheusRule, parseYaml } from "@mon/config-file/internal";
 import { Document, isCollection } from "yaml";
 import type { NamedText, Rule, RuleGroup } from "./rule.ts";
 import { parseRuleFile } from "./rule-file.ts";

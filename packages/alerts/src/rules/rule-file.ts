@@ -1,5 +1,6 @@
 import { hasPrometheusRule, kubernetesObjectProblem } from "@mon/config-file/internal";
-import { isUtf8Name, PromqlError, parse } from "@mon/promql";
+import { PromqlError, parse } from "@mon/promql";
+import { isUtf8Name } from "@mon/promql/internal";
 import { AlertTemplate } from "../template/alert-template.ts";
 import { TemplateError } from "../template/template-error.ts";
 import { type NamedText, noDataChoices, type Rule, type RuleGroup } from "./rule.ts";

@@ -1,4 +1,5 @@
-import { type Binary, type Expression, format, type Labels, parse, typeOf } from "@mon/promql";
+import { type Expression, format, type Labels, parse } from "@mon/promql";
+import { type Binary, typeOf } from "@mon/promql/internal";
 import type { AlertingRule } from "./rule.ts";
 
 /** The threshold that a rule compares its watched value with. */

@@ -1,5 +1,5 @@
-import { oddityOf, parseYaml } from "@mon/config-file/yaml";
-import { parseNumber } from "@mon/promql";
+import { oddityOf, parseYaml } from "@mon/config-file/internal";
+import { parseNumber } from "@mon/promql/internal";
 import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, Scalar } from "yaml";
 import { parseStrictDuration } from "./duration.ts";
 

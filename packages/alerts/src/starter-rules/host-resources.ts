@@ -1,4 +1,5 @@
-import { hostResourceQueries, mountPointLabels } from "@mon/promql/host-resources";
+import { hostResourceQueries } from "@mon/promql/host-resources";
+import { mountPointLabels } from "@mon/promql/internal";
 import type { StarterRule } from "./rule.ts";
 import { bySign, counted, duration, percentage } from "./value-text.ts";
 

@@ -1,4 +1,4 @@
-import { type RejectionEffect, rejectionCauses } from "@mon/store/internal-rejections";
+import { type RejectionEffect, rejectionCauses } from "@mon/store/internal";
 import type { StarterRule } from "./rule.ts";
 import { duration } from "./value-text.ts";
 

@@ -1,4 +1,5 @@
-import { formatHistogram, type Histogram } from "@mon/promql/histograms";
+import type { Histogram } from "@mon/promql/histograms";
+import { formatHistogram } from "@mon/promql/internal";
 import { type Functions, NamedValue, type Struct } from "./value.ts";
 
 /** A native histogram as the `$value` of a template. */

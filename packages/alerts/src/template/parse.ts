@@ -1,4 +1,4 @@
-import { parseString } from "@mon/promql";
+import { parseString } from "@mon/promql/internal";
 import { lex, type Part, type Token } from "./lexer.ts";
 import type { Branch, Command, Node, Operand, ParsedTemplate, Pipeline } from "./syntax.ts";
 import { TemplateError } from "./template-error.ts";

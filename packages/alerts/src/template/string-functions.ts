@@ -1,4 +1,4 @@
-import { expandReplacement } from "@mon/promql";
+import { expandReplacement } from "@mon/promql/internal";
 import { RE2JS } from "re2js";
 import { asString, typed } from "./signature.ts";
 import { fail } from "./template-error.ts";

@@ -1,4 +1,4 @@
-import { parseNumber } from "@mon/promql";
+import { parseNumber } from "@mon/promql/internal";
 import fc from "fast-check";
 import { stringify } from "yaml";
 import { parseRuleFile, parseRuleTestFile, runRuleTest } from "../../src/index.ts";

@@ -1,19 +1,12 @@
 import { ConfigSection } from "@mon/config-file/internal";
 import { Labels } from "@mon/promql";
 import type { Alert } from "../../src/index.ts";
-import {
-  type GroupNotification,
-  type HttpRequest,
-  type Integration,
-  type Mail,
-  NotificationTemplates,
-  readReceivers,
-  type SmtpServer,
-  type Transport,
-} from "../../src/internal/receivers.ts";
 import { alertmanagerMessage } from "../../src/notify/webhook-message.ts";
-import type { SendResult } from "../../src/receivers/integration.ts";
+import type { GroupNotification, Integration, SendResult } from "../../src/receivers/integration.ts";
 import type { Markup } from "../../src/receivers/markup.ts";
+import { NotificationTemplates } from "../../src/receivers/notification-templates.ts";
+import { readReceivers } from "../../src/receivers/read-receivers.ts";
+import type { HttpRequest, Mail, SmtpServer, Transport } from "../../src/receivers/transport.ts";
 import { parseNotificationTemplate } from "../../src/template/alertmanager-functions.ts";
 
 /** The address of every service in these tests. Nothing connects to it. */

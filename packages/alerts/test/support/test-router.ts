@@ -1,15 +1,11 @@
 import { ConfigSection } from "@mon/config-file/internal";
 import { Labels } from "@mon/promql";
-import {
-  type ClusterAlerts,
-  type DispatchConditions,
-  Dispatcher,
-  NotificationLog,
-  type OutgoingAlert,
-  Routing,
-  readAlertmanagerConfig,
-} from "../../src/internal/routing.ts";
+import type { OutgoingAlert } from "../../src/notify/channel.ts";
+import { NotificationLog } from "../../src/notify/notification-log.ts";
 import type { GroupNotification } from "../../src/receivers/integration.ts";
+import { readAlertmanagerConfig } from "../../src/routing/alertmanager-config.ts";
+import { type ClusterAlerts, type DispatchConditions, Dispatcher } from "../../src/routing/dispatcher.ts";
+import { Routing } from "../../src/routing/routing.ts";
 
 /** Reads an `alertmanager.yml`, given as text or as its content. */
 export function routingOf(config: string | object): Routing {

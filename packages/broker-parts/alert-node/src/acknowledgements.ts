@@ -1,8 +1,8 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type Alert, fingerprintOf } from "@mon/alerts";
-import type { Acknowledgement, AcknowledgementChange } from "@mon/alerts/agreed";
-import type { Relabel } from "@mon/alerts/internal/routing";
+import type { Alert } from "@mon/alerts";
+import type { Acknowledgement, AcknowledgementChange, Relabel } from "@mon/alerts/internal";
+import { fingerprintOf } from "@mon/alerts/internal";
 import {
   type AcknowledgeAlertsRequest,
   type AcknowledgeAlertsResponseSchema,

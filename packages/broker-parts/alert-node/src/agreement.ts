@@ -1,4 +1,4 @@
-import type { Acknowledgement, AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
+import type { Acknowledgement, AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/internal";
 import {
   alertCollections,
   alertsPart,
@@ -7,7 +7,7 @@ import {
   decodeItems,
   encodeItems,
   type SharedLog,
-} from "@mon/shared-state/internal";
+} from "@mon/shared-state";
 
 const proposeTimeoutMs = 10_000;
 

@@ -1,7 +1,7 @@
 import type { Client } from "@connectrpc/connect";
 import type { ClusterState, PeerHealth } from "@mon/cluster";
-import type { AlertPeerService } from "@mon/proto";
-import { otherMembers, type Peers } from "@mon/rpc/internal";
+import type { AlertPeerService } from "@mon/proto/internal";
+import { otherMembers, type Peers } from "@mon/rpc";
 
 /** A client of another broker. */
 export type AlertPeer = Client<typeof AlertPeerService>;

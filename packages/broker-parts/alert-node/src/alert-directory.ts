@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { AlertSchema, RuleGroupSchema } from "@mon/proto";
-import { callPeers } from "@mon/rpc/internal";
+import { callPeers } from "@mon/rpc";
 import { type AlertCluster, alertPeers } from "./alert-cluster.ts";
 import type { DeliveryMessage } from "./delivery-messages.ts";
 import type { DeliveryProblem, LabelFilter } from "./notifiers/delivery-log.ts";

@@ -1,16 +1,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import {
-  type Alert,
-  createSilencer,
-  parseRuleFile,
-  type RuleGroup,
-  type RuleStatus,
-  starterRules,
-} from "@mon/alerts";
-import { isAboutMon, type OutgoingAlert } from "@mon/alerts/internal/routing";
-import { monotonicNow } from "@mon/base";
+import { type Alert, parseRuleFile, type RuleGroup, type RuleStatus } from "@mon/alerts";
+import { createSilencer, isAboutMon, type OutgoingAlert, starterRules } from "@mon/alerts/internal";
+import { monotonicNow } from "@mon/base/internal";
 import type { Labels } from "@mon/promql";
 import type { AlertSchema, RuleGroupSchema } from "@mon/proto";
 import { Recurring } from "@mon/runtime";

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { create } from "@bufbuild/protobuf";
-import { formatNumber } from "@mon/promql";
+import { formatNumber } from "@mon/promql/internal";
 import { type Alert, type AlertRule, AlertState, RuleGroupSchema, RuleKind } from "@mon/proto";
-import { sendBody } from "@mon/rpc/internal";
+import { sendBody } from "@mon/rpc";
 import type { AllAlerts } from "./alert-directory.ts";
 import { InvalidParameter, type RulesPage, selectRules } from "./rules-request.ts";
 

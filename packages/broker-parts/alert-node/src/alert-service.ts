@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { TargetLabels } from "@mon/alerts/internal/routing";
+import type { TargetLabels } from "@mon/alerts/internal";
 import type { AlertsConfig } from "@mon/config";
 import type { AlertService, SilenceMatcher } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";

@@ -1,6 +1,6 @@
-import type { Silence } from "@mon/alerts/agreed";
+import type { Silence } from "@mon/alerts/internal";
 import type { AlertmanagerAuthConfig } from "@mon/config";
-import type { HttpClientConfig } from "@mon/http-client";
+import type { HttpClientConfig } from "@mon/config-file/internal";
 import type { Matcher } from "@mon/store";
 import { callAlertmanager } from "./notifiers/alertmanager-api.ts";
 

@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { parseRuleFile, TemplateError, WebhookTemplate } from "@mon/alerts";
 import { systemClock } from "@mon/base/node";
-import { type BrokerConfig, type ConfigProblem, fileProblem } from "@mon/config";
-import { textOf } from "@mon/config-file/text";
+import type { BrokerConfig } from "@mon/config";
+import { type ConfigProblem, fileProblem, textOf } from "@mon/config-file/internal";
 import { loadRoutingFile } from "./routing/routing-file.ts";
 import { filesOfPattern } from "./rule-files.ts";
 

@@ -1,4 +1,5 @@
-import { type BrokerConfig, ConfigError, type ConfigProblem } from "@mon/config";
+import type { BrokerConfig } from "@mon/config";
+import { ConfigError, type ConfigProblem } from "@mon/config-file/internal";
 import { readNamed } from "@mon/runtime";
 
 /**

@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { Rule } from "@mon/alerts";
-import { editRuleFile } from "@mon/alerts/internal/rule-edit";
-import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
+import { editRuleFile } from "@mon/alerts/internal";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal";
 import { type AlertRule, type EditRuleRequest, RuleKind } from "@mon/proto";
 import type { AlertAgreement } from "./agreement.ts";
 import { refusing } from "./refusing.ts";

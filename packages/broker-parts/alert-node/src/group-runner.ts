@@ -1,5 +1,5 @@
 import type { GroupEvaluator } from "@mon/alerts";
-import { type Clock, monotonicNow, type Timer } from "@mon/base";
+import { type Clock, monotonicNow, type Timer } from "@mon/base/internal";
 import type { Logger } from "@mon/runtime";
 
 /** A rule group, or any other periodic job that can restore its state from the store. */

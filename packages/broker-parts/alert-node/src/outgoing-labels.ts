@@ -1,5 +1,5 @@
 import type { Alert } from "@mon/alerts";
-import type { Relabel } from "@mon/alerts/internal/routing";
+import type { Relabel } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import type { AlertRelabeling, AlertSettings } from "./prometheus-settings.ts";
 

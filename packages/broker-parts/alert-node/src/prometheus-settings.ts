@@ -1,5 +1,5 @@
 import type { AlertsConfig } from "@mon/config";
-import type { HttpClientConfig } from "@mon/http-client";
+import type { HttpClientConfig } from "@mon/config-file/internal";
 
 /** Applies `alert_relabel_configs` in place. It returns false if the alert is dropped. */
 export type AlertRelabeling = (labels: Map<string, string>) => boolean;

@@ -1,5 +1,5 @@
 import type { RuleStore } from "@mon/alerts";
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { type Evaluated, GroupRunner } from "./group-runner.ts";

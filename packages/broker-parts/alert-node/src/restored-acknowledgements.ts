@@ -1,5 +1,5 @@
-import { fingerprintOf } from "@mon/alerts";
-import type { Acknowledgement } from "@mon/alerts/agreed";
+import type { Acknowledgement } from "@mon/alerts/internal";
+import { fingerprintOf } from "@mon/alerts/internal";
 import type { SeriesSource } from "@mon/promql";
 import { type ReadLimits, withRead } from "./inspect/limited-read.ts";
 

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { glob, readFile } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import { parseRuleFile, type RuleGroup } from "@mon/alerts";
-import { textOf } from "@mon/config-file/text";
+import { textOf } from "@mon/config-file/internal";
 import { type Logger, Recurring } from "@mon/runtime";
 
 /** The groups of a file. */

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Alert, RuleStatus } from "@mon/alerts";
-import type { Acknowledgement } from "@mon/alerts/agreed";
+import type { Acknowledgement } from "@mon/alerts/internal";
 import { formatDuration } from "@mon/config";
 import {
   type AlertAcknowledgementSchema,

@@ -7,8 +7,8 @@ import {
   type RuleGroup,
   type RuleStore,
 } from "@mon/alerts";
-import { replacesStarterAlert, type TargetLabels } from "@mon/alerts/internal/routing";
-import type { Clock } from "@mon/base";
+import { replacesStarterAlert, type TargetLabels } from "@mon/alerts/internal";
+import type { Clock } from "@mon/base/internal";
 import type { AlertsConfig } from "@mon/config";
 import type { Labels } from "@mon/promql";
 import type { Logger } from "@mon/runtime";

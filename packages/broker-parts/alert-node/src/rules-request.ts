@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import { PromqlError, parseSelector } from "@mon/promql";
+import { PromqlError } from "@mon/promql";
+import { parseSelector } from "@mon/promql/internal";
 import { type AlertRule, type RuleGroup, RuleKind } from "@mon/proto";
 import { compileMatchers, StoreError } from "@mon/store";
 

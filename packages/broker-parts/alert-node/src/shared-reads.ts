@@ -1,9 +1,8 @@
 import { getHeapStatistics } from "node:v8";
-import { registerQuery } from "@mon/base/internal";
+import { registerQuery } from "@mon/base/node";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import { runBytes } from "@mon/promql/internal";
-import type { StoreSnapshot } from "@mon/store";
-import type { HostShare } from "@mon/store/internal";
+import type { HostShare, StoreSnapshot } from "@mon/store/internal";
 
 /** Estimated memory of a series without its labels, and of each sample. */
 const seriesBytes = 256;

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { Silence } from "@mon/alerts/agreed";
+import type { Silence } from "@mon/alerts/internal";
 import type { SilenceMatcher, SilenceSchema } from "@mon/proto";
 import type { Matcher } from "@mon/store";
 

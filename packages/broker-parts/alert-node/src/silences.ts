@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type AlertsChange, encodeAlertsCommand, type Silence } from "@mon/alerts/agreed";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { type AlertsChange, encodeAlertsCommand, type Silence } from "@mon/alerts/internal";
+import { InvalidInputError } from "@mon/base/internal";
 import { StoreError } from "@mon/store";
 import { compileShortMatchers } from "@mon/store/internal";
 import type { AlertAgreement } from "./agreement.ts";

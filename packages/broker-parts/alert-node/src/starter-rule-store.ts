@@ -1,5 +1,5 @@
 import type { RuleAnswer, RuleSample, RuleStore } from "@mon/alerts";
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { SelectRequest, SeriesSamples } from "@mon/promql";
 import type { OwnMetrics } from "./own-metrics.ts";
 

@@ -1,5 +1,6 @@
 import { prometheusLabel } from "@mon/intake";
-import { isLabelName, Labels } from "@mon/promql";
+import { Labels } from "@mon/promql";
+import { isLabelName } from "@mon/promql/internal";
 
 /** The label of an alert's series that maps stored label names to the alert's own, as a JSON object. */
 const originalNamesLabel = "mon_original_names";

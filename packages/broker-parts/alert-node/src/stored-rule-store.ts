@@ -1,9 +1,9 @@
-import { alertSeriesNames, queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "@mon/alerts";
-import { nextQueryTurn } from "@mon/base/internal";
+import type { RuleAnswer, RuleSample, RuleStore } from "@mon/alerts";
+import { alertSeriesNames, queryVector } from "@mon/alerts/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { Outcome, PlainReport, PlainSample, ProtocolIntake } from "@mon/intake";
 import type { Labels, SelectRequest, SeriesSamples } from "@mon/promql";
-import { hourlyRuleHostId, noInstance } from "@mon/store";
-import { ruleHostId } from "@mon/store/internal";
+import { hourlyRuleHostId, noInstance, ruleHostId } from "@mon/store/internal";
 import { QueryQueue } from "./query-queue.ts";
 import { SharedReads, type StoredSeries } from "./shared-reads.ts";
 import { originalLabels, storedLabels } from "./stored-names.ts";

@@ -1,6 +1,6 @@
 import type { RuleStore } from "@mon/alerts";
-import { commonLabels, type TargetLabels } from "@mon/alerts/internal/routing";
-import type { Clock } from "@mon/base";
+import { commonLabels, type TargetLabels } from "@mon/alerts/internal";
+import type { Clock } from "@mon/base/internal";
 import { Labels } from "@mon/promql";
 import type { Logger } from "@mon/runtime";
 import { hostIdOf } from "./host-id.ts";

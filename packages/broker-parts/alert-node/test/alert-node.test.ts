@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { MemoryRuleStore } from "@mon/alerts";
 import { Labels } from "@mon/promql";
-import { LocalLog } from "@mon/shared-state/internal";
+import { LocalLog } from "@mon/shared-state";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";

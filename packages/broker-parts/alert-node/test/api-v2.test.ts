@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type Caller, pathOf, routeOf } from "@mon/rpc";
 import { describe, expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import type { AlertNodeDeps } from "../src/index.ts";
+import type { AlertNodeDeps } from "../src/alert-node.ts";
 import { TestNode } from "./support/test-node.ts";
 
 const endsAt = "2100-01-01T00:00:00.000Z";

@@ -1,4 +1,4 @@
-import { fingerprintOf } from "@mon/alerts";
+import { fingerprintOf } from "@mon/alerts/internal";
 import { describe, expect, it } from "vitest";
 import { firing, resolved, startMockService, TestReceivers } from "./support/test-receivers.ts";
 

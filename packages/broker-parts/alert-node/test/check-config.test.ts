@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { brokerSchema, loadConfig } from "@mon/config";
 import { expect, it, onTestFinished } from "vitest";
-import { checkAlertFiles } from "../src/index.ts";
+import { checkAlertFiles } from "../src/check-config.ts";
 
 it("finds each problem of rule files and of the body template, and accepts a rule file that is not there yet", async () => {
   const folder = await mkdtemp(path.join(os.tmpdir(), "mon-check-"));

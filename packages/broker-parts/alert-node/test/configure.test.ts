@@ -1,6 +1,6 @@
 import { createHmac } from "node:crypto";
 import type { WebhookMessage } from "@mon/alerts";
-import { ConfigError } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import { Labels } from "@mon/promql";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { startMailServer } from "./support/mail-server.ts";

@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
-import { SyncAlertsResponseSchema } from "@mon/proto";
+import { SyncAlertsResponseSchema } from "@mon/proto/internal";
 import { pino } from "pino";
 import { beforeEach, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
+import type { AlertCluster } from "../src/alert-cluster.ts";
 import { EvaluationCoordinator } from "../src/evaluation/coordinator.ts";
-import type { AlertCluster } from "../src/index.ts";
 
 const ids = ["a", "b", "c"];
 const groups = Array.from({ length: 30 }, (_, i) => `group-${i}`);

@@ -1,9 +1,9 @@
 import { createClient, createRouterTransport } from "@connectrpc/connect";
 import type { WebhookMessage } from "@mon/alerts";
-import { AlertPeerService } from "@mon/proto";
+import { AlertPeerService } from "@mon/proto/internal";
 import { expect, it } from "vitest";
+import type { AlertCluster } from "../src/alert-cluster.ts";
 import { collectAlerts } from "../src/alert-directory.ts";
-import type { AlertCluster } from "../src/index.ts";
 import { TestNode } from "./support/test-node.ts";
 
 it("sends a test to each receiver before the rules are loaded, and reports a failure until the receiver is removed", async () => {

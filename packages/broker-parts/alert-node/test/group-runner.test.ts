@@ -1,4 +1,4 @@
-import { sleep } from "@mon/base";
+import { sleep } from "@mon/base/internal";
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";

@@ -1,4 +1,5 @@
-import { GroupEvaluator, MemoryRuleStore, parseRuleFile, queryVector, starterRules } from "@mon/alerts";
+import { GroupEvaluator, MemoryRuleStore, parseRuleFile } from "@mon/alerts";
+import { queryVector, starterRules } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
 import { withHostStates } from "../src/host-states.ts";

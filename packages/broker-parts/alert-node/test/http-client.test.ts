@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import net, { type AddressInfo, type Socket } from "node:net";
-import type { HttpResponse } from "@mon/alerts/internal/receivers";
+import type { HttpResponse } from "@mon/alerts/internal";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { openBlackHole } from "../../../../tools/harness/black-hole.ts";
 import { sendRequest } from "../src/notifiers/http-client.ts";

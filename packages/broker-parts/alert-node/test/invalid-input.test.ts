@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
 import { EditRuleRequestSchema } from "@mon/proto";
-import { LocalLog, LocalPart } from "@mon/shared-state/internal";
+import { LocalLog, LocalPart } from "@mon/shared-state";
 import { expect, it } from "vitest";
 import { type AlertAgreement, openAgreement } from "../src/agreement.ts";
 import { editRule } from "../src/edit-rule.ts";

@@ -1,4 +1,5 @@
-import { MemoryRuleStore, parseRuleFile, queryVector, starterRules } from "@mon/alerts";
+import { MemoryRuleStore, parseRuleFile } from "@mon/alerts";
+import { queryVector, starterRules } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
 import { withMutedTargets } from "../src/muted-targets.ts";

@@ -1,4 +1,5 @@
-import { MemoryRuleStore, parseRuleFile, replayRules } from "@mon/alerts";
+import { MemoryRuleStore, parseRuleFile } from "@mon/alerts";
+import { replayRules } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import { Gauge } from "prom-client";
 import { expect, it } from "vitest";

@@ -1,5 +1,5 @@
 import type { Alert, WebhookMessage } from "@mon/alerts";
-import type { PostedAlert } from "@mon/alerts/internal/routing";
+import type { PostedAlert } from "@mon/alerts/internal";
 import { expect, it } from "vitest";
 import {
   firing,

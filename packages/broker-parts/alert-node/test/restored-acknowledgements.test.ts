@@ -1,4 +1,4 @@
-import { fingerprintOf } from "@mon/alerts";
+import { fingerprintOf } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
 import { continueAcknowledgements } from "../src/restored-acknowledgements.ts";

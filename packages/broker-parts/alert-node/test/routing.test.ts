@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { Code } from "@connectrpc/connect";
 import type { WebhookMessage } from "@mon/alerts";
 import { Labels } from "@mon/promql";
-import { LocalLog } from "@mon/shared-state/internal";
+import { LocalLog } from "@mon/shared-state";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { checkAlertRouting } from "../src/index.ts";
+import { checkAlertRouting } from "../src/check-config.ts";
 import { configOf, type Settings, TestNode } from "./support/test-node.ts";
 
 const hour = 3_600_000;

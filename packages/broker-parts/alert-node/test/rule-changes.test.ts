@@ -1,10 +1,10 @@
 import { MemoryRuleStore, type WebhookMessage } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import { AlertState } from "@mon/proto";
-import { LocalPart, type SharedLog } from "@mon/shared-state/internal";
+import { LocalPart, type SharedLog } from "@mon/shared-state";
 import { Gauge } from "prom-client";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import type { AlertCluster } from "../src/index.ts";
+import type { AlertCluster } from "../src/alert-cluster.ts";
 import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
 

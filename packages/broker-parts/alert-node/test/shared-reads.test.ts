@@ -1,4 +1,5 @@
-import { MemoryRuleStore, queryVector } from "@mon/alerts";
+import { MemoryRuleStore } from "@mon/alerts";
+import { queryVector } from "@mon/alerts/internal";
 import { Labels, type SelectRequest } from "@mon/promql";
 import { expect, it, vi } from "vitest";
 import { SharedReads } from "../src/shared-reads.ts";

@@ -1,5 +1,5 @@
 import { Code } from "@connectrpc/connect";
-import { LocalLog } from "@mon/shared-state/internal";
+import { LocalLog } from "@mon/shared-state";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import {
   hasAlertmanager,

@@ -7,9 +7,9 @@ import {
   NotificationLog,
   Routing,
   readAlertmanagerConfig,
-} from "@mon/alerts/internal/routing";
+} from "@mon/alerts/internal";
 import { ConfigSection } from "@mon/config-file/internal";
-import { LocalLog } from "@mon/shared-state/internal";
+import { LocalLog } from "@mon/shared-state";
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import { type ClusterState, originOf } from "@mon/cluster";
-import { type BackupHeader, type Pieces, readBackup } from "@mon/store/backup";
+import { type BackupHeader, type Pieces, readBackup } from "@mon/store/internal";
 
 /** The document `membership` of a backup that a cluster member has made. */
 export interface BackupMembership {

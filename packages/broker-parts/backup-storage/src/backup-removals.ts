@@ -1,5 +1,5 @@
 import type { Deletion } from "@mon/store";
-import type { BackupHeader } from "@mon/store/backup";
+import type { BackupHeader } from "@mon/store/internal";
 
 /** A delete, and when it ended. If it never did, the time is that of its start. */
 export interface RecordedDelete extends Deletion {

@@ -1,4 +1,4 @@
-import { backoffMs, type Clock, sleep } from "@mon/base";
+import { backoffMs, type Clock, sleep } from "@mon/base/internal";
 import { S3mini, S3ServiceError } from "s3mini";
 import { s3Fetch } from "./s3-fetch.ts";
 

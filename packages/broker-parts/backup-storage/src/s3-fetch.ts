@@ -1,4 +1,4 @@
-import { HttpClient, readBody } from "@mon/http-client";
+import { HttpClient, readBody } from "@mon/http-client/internal";
 
 /** The largest responses are ranges of 8 MiB. */
 const responseBytesMax = 64 * 1_048_576;

@@ -2,10 +2,10 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Readable } from "node:stream";
-import { HttpClient } from "@mon/http-client";
+import { HttpClient } from "@mon/http-client/internal";
 import { afterEach, expect, it, vi } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { openBackupStorage } from "../src/index.ts";
+import { openBackupStorage } from "../src/location.ts";
 import { partBytes, partsOf } from "../src/parts.ts";
 import { S3Bucket } from "../src/s3-bucket.ts";
 

@@ -6,7 +6,8 @@ import { buffer } from "node:stream/consumers";
 import { systemClock } from "@mon/base/node";
 import { beforeAll, describe, expect, it } from "vitest";
 import { hasSeaweedfs, type S3Server, startSeaweedfs } from "../../../../tools/harness/seaweedfs.ts";
-import { type BackupStorage, openBackupStorage } from "../src/index.ts";
+import type { BackupStorage } from "../src/backup-storage.ts";
+import { openBackupStorage } from "../src/location.ts";
 import { S3Bucket } from "../src/s3-bucket.ts";
 import { S3Storage } from "../src/s3-storage.ts";
 

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { asNewerVersion } from "@mon/base";
+import { asNewerVersion } from "@mon/base/internal";
 import { z } from "zod";
 import { type BoardContent, contentSchema } from "./board.ts";
 

@@ -1,5 +1,4 @@
-import { asNewerVersion } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { asNewerVersion, InvalidInputError } from "@mon/base/internal";
 import { z } from "zod";
 import { type Board, type BoardContent, boardLimits, contentProblem, contentSchema } from "./board.ts";
 import type { BoardsCommand } from "./boards-command.ts";

@@ -1,16 +1,15 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { type BoardChart, boardLimits } from "../src/board.ts";
+import type { BoardsChange } from "../src/boards-command.ts";
+import { BoardsFsm } from "../src/boards-fsm.ts";
 import {
   applyBoardsCommand,
-  type BoardChart,
-  type BoardsChange,
-  BoardsFsm,
   type BoardsState,
-  boardLimits,
   decodeBoards,
   encodeBoards,
   noBoards,
-} from "../src/index.ts";
+} from "../src/boards-state.ts";
 
 const chart: BoardChart = { title: "Load", query: "load1" };
 

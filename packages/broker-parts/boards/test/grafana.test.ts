@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { convertGrafanaDashboard } from "../src/internal.ts";
+import { convertGrafanaDashboard } from "../src/grafana/dashboard.ts";
 
 const targets = [{ refId: "A", expr: "up" }];
 

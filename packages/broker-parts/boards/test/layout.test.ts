@@ -1,15 +1,12 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import {
-  applyBoardsCommand,
-  type BoardContent,
-  type BoardLayout,
-  BoardsFsm,
-  decodeBoards,
-  encodeBoards,
-  encodeBoardsCommand,
-} from "../src/index.ts";
-import { chartsOf, contentFromLayout, layoutOf, layoutWithCharts, parseLayout } from "../src/internal.ts";
+import type { BoardContent } from "../src/board.ts";
+import { encodeBoardsCommand } from "../src/boards-command.ts";
+import { BoardsFsm } from "../src/boards-fsm.ts";
+import { applyBoardsCommand, decodeBoards, encodeBoards } from "../src/boards-state.ts";
+import { chartsOf, contentFromLayout, layoutOf, layoutWithCharts } from "../src/chart-list.ts";
+import type { BoardLayout } from "../src/layout.ts";
+import { parseLayout } from "../src/layout-schema.ts";
 
 const panel = { title: "Up", queries: [{ expr: "up" }] };
 const wordy = { ...panel, description: "d".repeat(4_000) };

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { makeDirectory, replaceFile } from "@mon/base/internal";
+import { makeDirectory, replaceFile } from "@mon/base/node";
 import { type Logger, writeDurably } from "@mon/runtime";
-import type { HostLister } from "@mon/store";
+import type { HostLister } from "@mon/store/internal";
 import * as z from "zod";
 import type { ClockCheck, KnownTime } from "./clock-check.ts";
 

@@ -3,7 +3,7 @@ import type { ClusterState, ConfiguredRing, MemberState, StoreScope } from "@mon
 import type { BrokerConfig } from "@mon/config";
 import type { AuditLog } from "@mon/rpc";
 import { type Logger, pause } from "@mon/runtime";
-import { type AnyPart, hostsPart, replicatedParts } from "@mon/shared-state/internal";
+import { type AnyPart, hostsPart, replicatedParts } from "@mon/shared-state";
 import { PeerCredentials } from "./access/peer-credentials.ts";
 import { AgreedLog } from "./agreement/agreed-log.ts";
 import { Consensus } from "./agreement/consensus.ts";

@@ -1,4 +1,4 @@
-import { ChangeLog } from "@mon/store";
+import { ChangeLog } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { ChangeMirror, changesSince } from "../src/copies/change-mirror.ts";
 

@@ -2,17 +2,10 @@ import { join } from "node:path";
 import { createClient, createRouterTransport } from "@connectrpc/connect";
 import { steadyClock as clock } from "@mon/base/node";
 import { LevelStore } from "@mon/level-store";
-import { ReplicaService } from "@mon/proto";
+import { ReplicaService } from "@mon/proto/internal";
 import { type ReadPeer, ReplicaServer, RingView, UnionReader } from "@mon/replication";
-import {
-  blockMs,
-  blockStart,
-  fragmentFromSamples,
-  type HostRuns,
-  type Reduction,
-  type SampleSelector,
-  samplesIn,
-} from "@mon/store";
+import { blockMs, blockStart, fragmentFromSamples, type HostRuns, type SampleSelector } from "@mon/store";
+import { type Reduction, samplesIn } from "@mon/store/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";

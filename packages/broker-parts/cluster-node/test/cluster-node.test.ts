@@ -1,7 +1,7 @@
 import { connect } from "node:tls";
 import { Code } from "@connectrpc/connect";
 import { announcedVersion, softwareVersion } from "@mon/cluster";
-import { ConfigError } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import { describe, expect, it, vi } from "vitest";
 import { TestAuthority } from "../../../../tools/harness/certificate.ts";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";

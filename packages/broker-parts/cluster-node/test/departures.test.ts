@@ -8,8 +8,9 @@ import {
   type MemberFacts,
   removalCommands,
 } from "@mon/cluster";
-import { defaults } from "@mon/hashring";
-import { type ConfChangeStep, type ConfState, emptyConfState, type Status } from "@mon/raft";
+import { defaults } from "@mon/hashring/internal";
+import type { ConfState, Status } from "@mon/raft";
+import { type ConfChangeStep, emptyConfState } from "@mon/raft/internal";
 import { describe, expect, it } from "vitest";
 import { admit, departureOf, reportedState } from "../src/members/departures.ts";
 import { MembershipReconciler, type MembershipReconcilerDeps } from "../src/members/membership-reconciler.ts";

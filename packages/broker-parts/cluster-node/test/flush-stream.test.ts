@@ -1,5 +1,5 @@
 import { Code, createClient, createRouterTransport } from "@connectrpc/connect";
-import { FlushService, type ForwardRequest } from "@mon/proto";
+import { FlushService, type ForwardRequest } from "@mon/proto/internal";
 import { expect, it } from "vitest";
 import { createFlushService } from "../src/peers/flush-service.ts";
 import { FlushStream } from "../src/peers/flush-stream.ts";

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { type ClusterState, emptyClusterState, type Member } from "@mon/cluster";
-import { PingResponseSchema } from "@mon/proto";
+import { PingResponseSchema } from "@mon/proto/internal";
 import { beforeEach, describe, expect, it } from "vitest";
 import { Heartbeats, isAvoided } from "../src/members/heartbeats.ts";
 

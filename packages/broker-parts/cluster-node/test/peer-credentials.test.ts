@@ -3,7 +3,7 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { Code } from "@connectrpc/connect";
 import { createToken, decodeStateBackup } from "@mon/cluster";
-import { PeerService } from "@mon/proto";
+import { PeerService } from "@mon/proto/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";

@@ -3,7 +3,7 @@ import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { Code, ConnectError, createClient, type ServiceImpl } from "@connectrpc/connect";
 import { connectNodeAdapter, createGrpcTransport } from "@connectrpc/connect-node";
-import { ReplicaService } from "@mon/proto";
+import { ReplicaService } from "@mon/proto/internal";
 import { grpcFrame } from "@mon/rpc/grpc";
 import { createLogger } from "@mon/runtime";
 import { describe, expect, it, onTestFinished, vi } from "vitest";

@@ -1,7 +1,7 @@
 import { type Client, createClient, createRouterTransport, type Interceptor } from "@connectrpc/connect";
 import { type ClusterState, emptyClusterState } from "@mon/cluster";
 import { ByteBudget } from "@mon/intake";
-import { ReplicaService } from "@mon/proto";
+import { ReplicaService } from "@mon/proto/internal";
 import { queryLatest, queryRange } from "@mon/query";
 import { WatchHub } from "@mon/rpc";
 import { fragmentFromSamples, type HostRuns, Kind, MemoryStore } from "@mon/store";

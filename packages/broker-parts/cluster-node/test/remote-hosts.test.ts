@@ -1,5 +1,5 @@
 import { createClient, createRouterTransport } from "@connectrpc/connect";
-import { ReplicaService } from "@mon/proto";
+import { ReplicaService } from "@mon/proto/internal";
 import { expect, it, vi } from "vitest";
 import { RemotePeer } from "../src/copies/remote-peer.ts";
 import { createReplicaService } from "../src/copies/replica-service.ts";

@@ -1,5 +1,5 @@
 import { createClient, createRouterTransport } from "@connectrpc/connect";
-import { ReplicaService } from "@mon/proto";
+import { ReplicaService } from "@mon/proto/internal";
 import { CatalogueServer } from "@mon/replication";
 import { expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { PeerService } from "@mon/proto";
+import { PeerService } from "@mon/proto/internal";
 import { describe, expect, it, vi } from "vitest";
 import { TestAuthority } from "../../../../tools/harness/certificate.ts";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { emptyClusterState } from "@mon/cluster";
-import { ReplicaColumnSchema, ReplicaStatusSchema } from "@mon/proto";
+import { ReplicaColumnSchema, ReplicaStatusSchema } from "@mon/proto/internal";
 import { Kind } from "@mon/store";
 import { expect, it } from "vitest";
 import {

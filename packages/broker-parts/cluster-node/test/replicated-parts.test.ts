@@ -1,13 +1,8 @@
 import { readFileSync } from "node:fs";
 import { ClusterFsm } from "@mon/cluster";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
-import { LevelLogStore } from "@mon/raft-level";
-import {
-  boardsPart,
-  type PartOutcome,
-  type ReplicatedPart,
-  replicatedParts,
-} from "@mon/shared-state/internal";
+import { LevelLogStore } from "@mon/raft-level/internal";
+import { boardsPart, type PartOutcome, type ReplicatedPart, replicatedParts } from "@mon/shared-state";
 import { describe, expect, it, vi } from "vitest";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";

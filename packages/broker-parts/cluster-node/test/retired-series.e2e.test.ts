@@ -1,6 +1,6 @@
 /** The simulation of the cluster has stores in memory. This test replicates between embedded stores whose series retire at once. */
 import { join } from "node:path";
-import { TokenBucket } from "@mon/base";
+import { TokenBucket } from "@mon/base/internal";
 import { steadyClock as clock } from "@mon/base/node";
 import { LevelStore } from "@mon/level-store";
 import {

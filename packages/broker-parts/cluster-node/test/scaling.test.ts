@@ -1,10 +1,10 @@
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
-import { MemoryProvider } from "@mon/hostmgr/scaling";
+import { MemoryProvider } from "@mon/hostmgr/internal";
 import { createLogger } from "@mon/runtime";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
-import { createScalingService } from "../src/index.ts";
 import { Scaling } from "../src/member.ts";
+import { createScalingService } from "../src/scaling/scaling-service.ts";
 
 function configOf(...set: string[]): BrokerConfig {
   return loadConfig(brokerSchema, { set, defaults: { nodeId: "a" } }).config;

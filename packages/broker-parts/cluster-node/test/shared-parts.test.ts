@@ -11,7 +11,7 @@ import {
   labelChangePart,
   type SharedLog,
   UnusedFiles,
-} from "@mon/shared-state/internal";
+} from "@mon/shared-state";
 import { describe, expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";

@@ -4,11 +4,17 @@ import { createClient, createRouterTransport } from "@connectrpc/connect";
 import { steadyClock as clock } from "@mon/base/node";
 import { BatchReader, ByteBudget, defaultRules } from "@mon/intake";
 import { LevelStore } from "@mon/level-store";
-import { FlushService, type WriteReplicasRequest, WriteReplicasRequestSchema } from "@mon/proto";
+import { FlushService, type WriteReplicasRequest, WriteReplicasRequestSchema } from "@mon/proto/internal";
 import { ReplicaServer, RingView } from "@mon/replication";
 import { type Fragment, MemoryStore, type MetricStore, seriesKey } from "@mon/store";
-import { SeriesDictionary } from "@mon/store/driver";
-import { type ColumnFragment, lastRowOf, slotsOf, withColumns, writeFragments } from "@mon/store/internal";
+import {
+  type ColumnFragment,
+  lastRowOf,
+  SeriesDictionary,
+  slotsOf,
+  withColumns,
+  writeFragments,
+} from "@mon/store/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";

@@ -1,4 +1,4 @@
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 
 /** Options of a {@link FailureDetector}. All times in milliseconds. */
 export interface FailureDetectorOptions {

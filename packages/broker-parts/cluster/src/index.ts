@@ -1,25 +1,11 @@
 /**
  * The replicated state of a cluster of brokers (members, ring, voters and access), and its failure detector.
- *
- * @packageDocumentation
  */
 
-export {
-  Access,
-  type AccessDeps,
-  type AccessRefusal,
-  type Credentials,
-  everyHost,
-  hostRefusal,
-  type Principal,
-} from "./access/access.ts";
+export { Access, type AccessRefusal, everyHost, hostRefusal, type Principal } from "./access/access.ts";
 export { type CertifiedName, certifiedNameOf, uriOf } from "./access/certified-name.ts";
-export {
-  defaultGuessLimiterOptions,
-  GuessLimiter,
-  type GuessLimiterOptions,
-} from "./access/guess-limiter.ts";
-export { assertHostPattern, fitsPattern } from "./access/host-pattern.ts";
+export { GuessLimiter } from "./access/guess-limiter.ts";
+export { fitsPattern } from "./access/host-pattern.ts";
 export {
   type Audience,
   audiences,
@@ -29,45 +15,32 @@ export {
   type RoleName,
   roleNameOf,
 } from "./access/role.ts";
-export {
-  type CreatedToken,
-  createToken,
-  findToken,
-  readToken,
-  type SecretRecord,
-  type TokenGrant,
-  type TokenKind,
-  tokenIdBytes,
-  tokenSecretBytes,
-} from "./access/token.ts";
+export { createToken, findToken, readToken, tokenIdBytes, tokenSecretBytes } from "./access/token.ts";
 export { type CopyCount, countCopies } from "./copy-count.ts";
-export {
-  type DepartureSituation,
-  isStillNeeded,
-  leaveCommands,
-  type RemovalRequest,
-  removalCommands,
-} from "./departure.ts";
+export { type DepartureSituation, isStillNeeded, leaveCommands, removalCommands } from "./departure.ts";
 export {
   defaultFailureDetectorOptions,
   FailureDetector,
-  type FailureDetectorOptions,
   type HealthChange,
   isLongSilence,
   type PeerHealth,
 } from "./failure-detector.ts";
 export {
-  type FormationSituation,
   type FormationStep,
   isLeftBehind,
   type ListedPeer,
   nextFormationStep,
   type PeerIdentity,
 } from "./formation.ts";
-export {
-  type MembershipSituation,
-  nextMembershipChange,
-} from "./next-membership-change.ts";
+export { type Candidate, DuplicateFinder, replicaHash, type StoredRange } from "./ha/duplicate-finder.ts";
+export { decodeClaims, ElectionsFsm, encodeClaims } from "./ha/elections-fsm.ts";
+export type { HaFacts } from "./ha/ha-facts.ts";
+export { type Admission, type ElectionLog, HaTracker, type ReplicaWrite } from "./ha/ha-tracker.ts";
+export { type SeriesWriter, SeriesWriters, seriesWritersMax } from "./ha/series-writers.ts";
+export { pairsAmong, type Sighting, Sightings } from "./ha/sightings.ts";
+export { type Claim, electionLimits } from "./ha/terms.ts";
+export { nextMembershipChange } from "./next-membership-change.ts";
+export { nextAssumedUpgrade, outdatedMembers } from "./outdated-members.ts";
 export { previewRing, type RingPreview, ringOf } from "./ring-preview.ts";
 export { type ConfiguredRing, type IdleSetting, idleSettings } from "./ring-settings.ts";
 export { applyCommand, assertAgreed, assertAgreedVersion } from "./state/apply-command.ts";
@@ -75,21 +48,16 @@ export { ClusterFsm, type ClusterOutcome } from "./state/cluster-fsm.ts";
 export {
   type AccessToken,
   type AgreedDelete,
-  type AgreedDeletes,
   type ClusterState,
-  type CopyProgress,
   decodeState,
   emptyClusterState,
   encodeState,
   type JoinToken,
   originOf,
-  type PastRing,
   type RemovedBroker,
   type RingChange,
-  type RingMember,
   type RingState,
   type RingWish,
-  type SampleDeletion,
   type StoreScope,
   unclearedMembers,
 } from "./state/cluster-state.ts";
@@ -97,21 +65,18 @@ export { type ClusterCommand, type CommandOf, encodeCommand, isCompatible } from
 export {
   agreedCommandVersion,
   commandVersion,
+  oldestCommandVersion,
+  safeDefaultsSince,
 } from "./state/command-version.ts";
 export type { Member, MemberFacts, MemberState } from "./state/member.ts";
-export { recoveredState, type Survivor } from "./state/recovery.ts";
+export { versionMismatch } from "./state/membership.ts";
+export { isPeerSecretShared } from "./state/peer-secret.ts";
+export { recoveredState } from "./state/recovery.ts";
 export { ClusterRefusal, type RefusalCode } from "./state/refusal.ts";
-export { assertNotRemoved, type BrokerCertificate, removalOf, removedCertificate } from "./state/removal.ts";
-export { decodeStateBackup, encodeStateBackup, type StateBackup } from "./state/state-backup.ts";
+export { assertNotRemoved, removalOf, removedCertificate } from "./state/removal.ts";
+export { assertKeepsCoverage } from "./state/ring-change.ts";
+export { decodeStateBackup, encodeStateBackup } from "./state/state-backup.ts";
 export { addToken, revokeToken, type TokenState } from "./state/tokens.ts";
-export { announcedVersion, membersWithout, softwareVersion } from "./state/version.ts";
-export {
-  defaultVoterOptions,
-  planSuccessor,
-  planVoters,
-  type VoterOptions,
-  type VoterPlan,
-  type VoterSituation,
-  type VoterStep,
-  voterCount,
-} from "./voter-plan.ts";
+export { announcedVersion, commonCommandVersion, membersWithout, softwareVersion } from "./state/version.ts";
+export { allowsZoneQuorum, coverageProblem } from "./state/zone-coverage.ts";
+export { planSuccessor, planVoters, voterCount } from "./voter-plan.ts";

@@ -29,7 +29,7 @@ export interface VoterOptions {
 }
 
 /** The defaults. */
-export const defaultVoterOptions: VoterOptions = Object.freeze({ maxVoters: 5, replaceAfterMs: 300_000 });
+const defaultVoterOptions: VoterOptions = Object.freeze({ maxVoters: 5, replaceAfterMs: 300_000 });
 
 /** One step of a change of Raft's membership; all steps of a plan are one joint change. */
 export interface VoterStep {

@@ -1,6 +1,7 @@
-import { defaults } from "@mon/hashring";
+import { defaults } from "@mon/hashring/internal";
 import { describe, expect, it } from "vitest";
-import { countCopies, type RingState } from "../src/index.ts";
+import { countCopies } from "../src/copy-count.ts";
+import type { RingState } from "../src/state/cluster-state.ts";
 
 function ringOf(ids: readonly string[], replicationFactor: number): RingState {
   const members = ids.map((id) => ({ id, weight: 1, zone: "" }));

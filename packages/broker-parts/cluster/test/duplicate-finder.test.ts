@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { DuplicateFinder, replicaHash, SeriesWriters } from "../src/internal-ha.ts";
+import { DuplicateFinder, replicaHash } from "../src/ha/duplicate-finder.ts";
+import { SeriesWriters } from "../src/ha/series-writers.ts";
 
 /** Two brokers that ask each other. Replica a is elected, and times are in seconds. */
 function createBrokers() {

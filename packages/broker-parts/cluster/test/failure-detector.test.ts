@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FailureDetector, type HealthChange } from "../src/index.ts";
+import { FailureDetector, type HealthChange } from "../src/failure-detector.ts";
 
 const beat = 500;
 

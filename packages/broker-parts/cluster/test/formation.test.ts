@@ -6,7 +6,7 @@ import {
   type ListedPeer,
   nextFormationStep,
   type PeerIdentity,
-} from "../src/index.ts";
+} from "../src/formation.ts";
 
 function identity(nodeId: string, more: Partial<PeerIdentity> = {}): PeerIdentity {
   return { nodeId, incarnation: `${nodeId}1`, clusterId: "", isForming: false, ringEpoch: 0, ...more };

@@ -1,6 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type Claim, ElectionsFsm, electionLimits, encodeClaims, HaTracker } from "../src/internal-ha.ts";
+import { ElectionsFsm, encodeClaims } from "../src/ha/elections-fsm.ts";
+import { HaTracker } from "../src/ha/ha-tracker.ts";
+import { type Claim, electionLimits } from "../src/ha/terms.ts";
 
 const epochMs = 1_800_000_000_000;
 

@@ -1,13 +1,9 @@
 import { describe, expect, it } from "vitest";
-import {
-  announcedVersion,
-  applyCommand,
-  type ClusterCommand,
-  type ClusterState,
-  emptyClusterState,
-  type MembershipSituation,
-  nextMembershipChange,
-} from "../src/index.ts";
+import { type MembershipSituation, nextMembershipChange } from "../src/next-membership-change.ts";
+import { applyCommand } from "../src/state/apply-command.ts";
+import { type ClusterState, emptyClusterState } from "../src/state/cluster-state.ts";
+import type { ClusterCommand } from "../src/state/command.ts";
+import { announcedVersion } from "../src/state/version.ts";
 
 function facts(nodeId: string) {
   const addresses = { agentAddress: `${nodeId}:7400`, peerAddress: `${nodeId}:7401` };

@@ -1,14 +1,11 @@
 import { expect, it } from "vitest";
-import {
-  announcedVersion,
-  applyCommand,
-  type ClusterCommand,
-  type ClusterState,
-  emptyClusterState,
-  type MemberFacts,
-  softwareVersion,
-} from "../src/index.ts";
-import { commonCommandVersion, nextAssumedUpgrade, oldestCommandVersion } from "../src/internal.ts";
+import { nextAssumedUpgrade } from "../src/outdated-members.ts";
+import { applyCommand } from "../src/state/apply-command.ts";
+import { type ClusterState, emptyClusterState } from "../src/state/cluster-state.ts";
+import type { ClusterCommand } from "../src/state/command.ts";
+import { oldestCommandVersion } from "../src/state/command-version.ts";
+import type { MemberFacts } from "../src/state/member.ts";
+import { announcedVersion, commonCommandVersion, softwareVersion } from "../src/state/version.ts";
 
 function facts(nodeId: string, version: string): MemberFacts {
   return { nodeId, incarnation: nodeId, agentAddress: "", peerAddress: "", zone: "", weight: 1, version };

@@ -1,6 +1,6 @@
 import { createRing } from "@mon/hashring";
 import { expect, it } from "vitest";
-import { previewRing } from "../src/index.ts";
+import { previewRing } from "../src/ring-preview.ts";
 
 const three = createRing({ members: [{ id: "a" }, { id: "b" }, { id: "c" }] });
 

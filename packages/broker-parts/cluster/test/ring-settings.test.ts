@@ -1,11 +1,9 @@
 import { expect, it } from "vitest";
-import {
-  announcedVersion,
-  applyCommand,
-  type ClusterCommand,
-  emptyClusterState,
-  idleSettings,
-} from "../src/index.ts";
+import { idleSettings } from "../src/ring-settings.ts";
+import { applyCommand } from "../src/state/apply-command.ts";
+import { emptyClusterState } from "../src/state/cluster-state.ts";
+import type { ClusterCommand } from "../src/state/command.ts";
+import { announcedVersion } from "../src/state/version.ts";
 
 const member = {
   nodeId: "a",

@@ -1,13 +1,13 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { Member } from "../src/state/member.ts";
 import {
-  type Member,
   planSuccessor,
   planVoters,
   type VoterOptions,
   type VoterSituation,
   voterCount,
-} from "../src/index.ts";
+} from "../src/voter-plan.ts";
 
 function member(nodeId: string, more: Partial<Member> = {}): Member {
   const addresses = { agentAddress: "127.0.0.1:7400", peerAddress: "127.0.0.1:7401" };

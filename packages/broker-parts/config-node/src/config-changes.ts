@@ -2,8 +2,7 @@ import { randomUUID } from "node:crypto";
 import { resolve } from "node:path";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { applyCommand, ClusterRefusal } from "@mon/cluster";
-import { assertKeepsCoverage } from "@mon/cluster/internal";
+import { applyCommand, assertKeepsCoverage, ClusterRefusal } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import {
   type ConfigVersion,

@@ -1,6 +1,6 @@
 import type { Client } from "@connectrpc/connect";
 import type { ClusterCommand, ClusterState, PeerHealth } from "@mon/cluster";
-import type { ConfigPeerService } from "@mon/proto";
+import type { ConfigPeerService } from "@mon/proto/internal";
 
 /** What this package needs of the cluster that the broker is a member of. */
 export interface ConfigCluster {

@@ -1,7 +1,8 @@
 import type { CallOptions, Client, ConnectRouter } from "@connectrpc/connect";
 import type { Settings } from "@mon/config/versions";
-import { type BrokerConfigStatus, type ConfigFileEdit, ConfigPeerService } from "@mon/proto";
-import { callPeers, type MemberGate, otherMembers, type Peers, servePeers } from "@mon/rpc/internal";
+import type { BrokerConfigStatus, ConfigFileEdit } from "@mon/proto";
+import { ConfigPeerService } from "@mon/proto/internal";
+import { callPeers, type MemberGate, otherMembers, type Peers, servePeers } from "@mon/rpc";
 import type { ConfigCluster } from "./config-cluster.ts";
 import type { OwnValue } from "./local-config.ts";
 

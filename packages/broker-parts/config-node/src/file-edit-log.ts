@@ -1,7 +1,7 @@
 import { hash, randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { valueAt } from "@mon/config/internal";
+import { valueAt } from "@mon/config";
 import { type KeyChange, shownValueOf } from "@mon/config/versions";
 import { type Logger, makeDataDirectory, writeDurably } from "@mon/runtime";
 import type { LocalConfig } from "./local-config.ts";

@@ -1,13 +1,13 @@
 import {
   type BrokerConfig,
   brokerSchema,
-  ConfigError,
   type ConfigInput,
   changesBetween,
   type LoadedConfig,
 } from "@mon/config";
 import { type ConfigVersion, homeOf, newestOf, type Settings, shownValueOf } from "@mon/config/versions";
-import { LocalLog } from "@mon/shared-state/internal";
+import { ConfigError } from "@mon/config-file/internal";
+import { LocalLog } from "@mon/shared-state";
 import { type SavedVersions, savedVersions } from "./saved-versions.ts";
 
 /** A valid configuration of a broker. */

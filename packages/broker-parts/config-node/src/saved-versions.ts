@@ -1,5 +1,5 @@
 import type { Settings, VersionsState } from "@mon/config/versions";
-import { configPart, type LocalLog } from "@mon/shared-state/internal";
+import { configPart, type LocalLog } from "@mon/shared-state";
 
 interface Saved {
   /** All versions on a standalone broker, and only the current one on a cluster member. */

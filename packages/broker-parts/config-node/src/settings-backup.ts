@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { newestOf, type Settings } from "@mon/config/versions";
-import { decodeSettings, settingsCollection } from "@mon/shared-state/internal";
+import { decodeSettings, settingsCollection } from "@mon/shared-state";
 import type { ConfigChanges } from "./config-changes.ts";
 import type { VersionLog } from "./version-log.ts";
 

@@ -5,7 +5,7 @@ import {
   configPart,
   type OpenPart,
   type SharedLog,
-} from "@mon/shared-state/internal";
+} from "@mon/shared-state";
 
 /** The versions of the configuration. The methods throw `ConnectError`, with UNAVAILABLE if the outcome is unknown. */
 export type VersionLog = Omit<OpenPart<ConfigState, ConfigCommand>, "isCurrent">;

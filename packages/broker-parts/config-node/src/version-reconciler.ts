@@ -8,7 +8,7 @@ import {
   type VersionsCommand,
 } from "@mon/config/versions";
 import type { Logger } from "@mon/runtime";
-import { additionsOf, type ConfigCommand, type ConfigState, configPart } from "@mon/shared-state/internal";
+import { additionsOf, type ConfigCommand, type ConfigState, configPart } from "@mon/shared-state";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
 import { ringCommandOf } from "./ring-keys.ts";

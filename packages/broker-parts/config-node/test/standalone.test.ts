@@ -1,11 +1,13 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createClient, createRouterTransport } from "@connectrpc/connect";
-import { brokerSchema, ConfigError, loadConfig } from "@mon/config";
-import { ConfigNode, LocalConfig } from "@mon/config-node";
+import { brokerSchema, loadConfig } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import { AdminService } from "@mon/proto";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
+import { ConfigNode } from "../src/config-node.ts";
+import { LocalConfig } from "../src/local-config.ts";
 
 const quiet = () => {};
 const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet, fatal: quiet };

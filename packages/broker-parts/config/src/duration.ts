@@ -1,4 +1,4 @@
-import { durationUnits, parseDuration as parseWithUnits } from "@mon/base";
+import { durationUnits, parseDuration as parseWithUnits } from "@mon/base/internal";
 import { formatQuantity, parseWholeNumber } from "./quantity.ts";
 
 /** Weeks and years are read, but never written. */

@@ -1,4 +1,4 @@
-import { oneLine, shownKind } from "@mon/config-file";
+import { oneLine, shownKind } from "@mon/config-file/internal";
 import type { Given } from "./given.ts";
 import type { ProblemList } from "./problem-list.ts";
 import { isEntry, type Schema, type SchemaEntry, type SchemaGroup } from "./schema.ts";

@@ -1,4 +1,4 @@
-import { shownName, shownValue } from "@mon/config-file";
+import { shownName, shownValue } from "@mon/config-file/internal";
 import { type Given, givenByText } from "./given.ts";
 import type { ProblemList } from "./problem-list.ts";
 import type { Schema } from "./schema.ts";

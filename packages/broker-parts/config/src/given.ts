@@ -1,4 +1,4 @@
-import type { Origin } from "@mon/config-file";
+import type { Origin } from "@mon/config-file/internal";
 import type { ProblemList } from "./problem-list.ts";
 import type { SchemaEntry } from "./schema.ts";
 import { plainValue, readYaml, writtenAt } from "./yaml-document.ts";

@@ -1,4 +1,4 @@
-import { fileProblem, redacted, shownKind, shownValue } from "@mon/config-file";
+import { fileProblem, redacted, shownKind, shownValue } from "@mon/config-file/internal";
 import { givenByCluster } from "./cluster-layer.ts";
 import { type Environment, givenByEnvironment } from "./environment-layer.ts";
 import { type ConfigFile, givenByFile } from "./file-layer.ts";

@@ -1,4 +1,4 @@
-import { isHostName } from "@mon/base/address";
+import { isHostName } from "@mon/base/internal";
 import * as z from "zod";
 
 const ipv4 = z.ipv4();

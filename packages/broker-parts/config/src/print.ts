@@ -1,4 +1,4 @@
-import { redacted } from "@mon/config-file";
+import { redacted } from "@mon/config-file/internal";
 import type { LoadedConfig } from "./load.ts";
 import { isEntry, type SchemaGroup } from "./schema.ts";
 import type { Setting } from "./setting.ts";

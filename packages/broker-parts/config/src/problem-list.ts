@@ -1,4 +1,4 @@
-import { ConfigError, type ConfigProblem } from "@mon/config-file";
+import { ConfigError, type ConfigProblem } from "@mon/config-file/internal";
 
 /** The most problems that one {@link ConfigError} keeps; more are counted. */
 const problemsMax = 100;

@@ -1,4 +1,4 @@
-import { shownValue } from "@mon/config-file";
+import { shownValue } from "@mon/config-file/internal";
 import { Key } from "./key.ts";
 import { reservedNames } from "./reserved-names.ts";
 

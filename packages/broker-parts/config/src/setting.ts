@@ -1,4 +1,4 @@
-import type { Origin } from "@mon/config-file";
+import type { Origin } from "@mon/config-file/internal";
 
 /** A key's effective value and where it came from. */
 export interface Setting {

@@ -1,4 +1,4 @@
-import { editDistance } from "@mon/base";
+import { editDistance } from "@mon/base/internal";
 
 /** Longer names get no suggestions: they are unlikely to be typing errors, and the comparison is quadratic. */
 const nameLengthMax = 64;

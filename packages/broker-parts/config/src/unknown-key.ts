@@ -1,5 +1,5 @@
-import type { ConfigProblem } from "@mon/config-file";
-import { shownName } from "@mon/config-file";
+import type { ConfigProblem } from "@mon/config-file/internal";
+import { shownName } from "@mon/config-file/internal";
 import type { TextPlace } from "./given.ts";
 import { isEntry, type Schema, type SchemaGroup } from "./schema.ts";
 import { suggestions } from "./suggestion.ts";

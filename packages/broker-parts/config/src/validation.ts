@@ -1,4 +1,4 @@
-import { redacted, shownName, shownValue } from "@mon/config-file";
+import { redacted, shownName, shownValue } from "@mon/config-file/internal";
 import type { Given } from "./given.ts";
 import type { ProblemList } from "./problem-list.ts";
 import type { Setting } from "./setting.ts";

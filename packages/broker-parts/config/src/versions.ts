@@ -4,7 +4,7 @@
  *
  * @packageDocumentation
  */
-export { homeOf, type KeyHome } from "./broker/homes.ts";
+export { homeOf } from "./broker/homes.ts";
 export { encodeVersionsCommand, type VersionsCommand } from "./versions/command.ts";
 export { differenceOf } from "./versions/difference.ts";
 export { assertKey, settingsOfFile, shortestForm, shownValueOf } from "./versions/settings.ts";
@@ -16,4 +16,4 @@ export {
   type VersionDraft,
 } from "./versions/version.ts";
 export { VersionsFsm } from "./versions/versions-fsm.ts";
-export { newestOf, nextState, noVersions, type VersionsState } from "./versions/versions-state.ts";
+export { newestOf, nextState, type VersionsState } from "./versions/versions-state.ts";

@@ -1,5 +1,4 @@
-import { shownName } from "@mon/config-file";
-import { explainYamlError, parseYaml } from "@mon/config-file/yaml";
+import { explainYamlError, parseYaml, shownName } from "@mon/config-file/internal";
 import { isAlias, isMap, isScalar, isSeq, type LineCounter, type Pair, type ParsedNode } from "yaml";
 import { reservedNames } from "./reserved-names.ts";
 

@@ -1,5 +1,6 @@
-import { assignmentsOf, brokerSchema } from "@mon/config";
 import { expect, test } from "vitest";
+import { assignmentsOf } from "../src/assignments.ts";
+import { brokerSchema } from "../src/broker/schema.ts";
 import { load, loadYaml } from "./broker-config.ts";
 
 const text = `

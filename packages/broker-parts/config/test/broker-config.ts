@@ -1,11 +1,7 @@
-import {
-  type BrokerConfig,
-  brokerSchema,
-  ConfigError,
-  type ConfigInput,
-  type LoadedConfig,
-  loadConfig,
-} from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
+import type { BrokerConfig } from "../src/broker/config.ts";
+import { brokerSchema } from "../src/broker/schema.ts";
+import { type ConfigInput, type LoadedConfig, loadConfig } from "../src/load.ts";
 
 const defaults = { nodeId: "test-node" };
 

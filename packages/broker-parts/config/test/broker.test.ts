@@ -1,5 +1,7 @@
-import { brokerSchema, describeSchema, isLoopback } from "@mon/config";
 import { describe, expect, test } from "vitest";
+import { brokerSchema } from "../src/broker/schema.ts";
+import { describeSchema } from "../src/describe.ts";
+import { isLoopback } from "../src/loopback.ts";
 import { configErrorOf, load, loadYaml } from "./broker-config.ts";
 
 const token = `mon_0123456789abcdef_${"x".repeat(43)}`;

@@ -1,5 +1,5 @@
-import { changesBetween } from "@mon/config";
 import { expect, test } from "vitest";
+import { changesBetween } from "../src/changes.ts";
 import { load, loadYaml } from "./broker-config.ts";
 
 test("what has changed is named by whether a running program may take it over, wherever the values come from", () => {

@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { brokerSchema, describeSchema, renderMarkdown } from "@mon/config";
-import { homeOf } from "@mon/config/versions";
 import { expect, test } from "vitest";
+import { brokerSchema } from "../src/broker/schema.ts";
+import { describeSchema, renderMarkdown } from "../src/describe.ts";
+import { homeOf } from "../src/versions.ts";
 import { loadYaml } from "./broker-config.ts";
 
 const pagePath = fileURLToPath(new URL("../../../../docs/configuration.md", import.meta.url));

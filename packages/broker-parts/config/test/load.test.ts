@@ -1,5 +1,6 @@
-import { brokerSchema, loadConfig } from "@mon/config";
 import { describe, expect, test } from "vitest";
+import { brokerSchema } from "../src/broker/schema.ts";
+import { loadConfig } from "../src/load.ts";
 import { configErrorOf, load, loadYaml } from "./broker-config.ts";
 
 describe("loading", () => {

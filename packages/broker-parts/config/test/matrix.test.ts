@@ -1,5 +1,8 @@
-import { brokerSchema, describeSchema, formatBytes, formatDuration, type KeyDescription } from "@mon/config";
 import { describe, expect, test } from "vitest";
+import { brokerSchema } from "../src/broker/schema.ts";
+import { formatBytes } from "../src/bytes.ts";
+import { describeSchema, type KeyDescription } from "../src/describe.ts";
+import { formatDuration } from "../src/duration.ts";
 import { configErrorOf, load, loadYaml, yamlOf } from "./broker-config.ts";
 
 const isFull = process.env.MON_TEST === "full";

@@ -1,6 +1,9 @@
-import { type BrokerConfig, brokerSchema, describeSchema, type Origin } from "@mon/config";
+import type { Origin } from "@mon/config-file/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import type { BrokerConfig } from "../src/broker/config.ts";
+import { brokerSchema } from "../src/broker/schema.ts";
+import { describeSchema } from "../src/describe.ts";
 import { configErrorOf, load, yamlOf } from "./broker-config.ts";
 
 /** Keys of every type that have a flag or none, and texts that each takes. */

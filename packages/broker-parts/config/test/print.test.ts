@@ -1,18 +1,15 @@
-import {
-  brokerSchema,
-  defineSchema,
-  describeSchema,
-  exampleConfig,
-  key,
-  list,
-  listFlags,
-  loadConfig,
-  printConfig,
-  text,
-} from "@mon/config";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { brokerSchema } from "../src/broker/schema.ts";
+import { describeSchema } from "../src/describe.ts";
+import { exampleConfig } from "../src/example.ts";
+import { listFlags } from "../src/flag-layer.ts";
+import { key } from "../src/key.ts";
+import { loadConfig } from "../src/load.ts";
+import { printConfig } from "../src/print.ts";
+import { defineSchema } from "../src/schema.ts";
+import { list, text } from "../src/value-type.ts";
 import { load, loadYaml } from "./broker-config.ts";
 
 const word = fc

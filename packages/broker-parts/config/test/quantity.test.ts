@@ -1,6 +1,7 @@
-import { formatBytes, formatDuration, parseBytes, parseDuration } from "@mon/config";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { formatBytes, parseBytes } from "../src/bytes.ts";
+import { formatDuration, parseDuration } from "../src/duration.ts";
 
 const kinds = [
   {

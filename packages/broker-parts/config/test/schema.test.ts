@@ -1,5 +1,8 @@
-import { boolean, defineSchema, integer, type Key, key, loadConfig, oneOf, text } from "@mon/config";
 import { describe, expect, test } from "vitest";
+import { type Key, key } from "../src/key.ts";
+import { loadConfig } from "../src/load.ts";
+import { defineSchema } from "../src/schema.ts";
+import { boolean, integer, oneOf, text } from "../src/value-type.ts";
 
 const options = { description: "A key.", restart: true };
 const port = integer({ min: 0, max: 65_535 });

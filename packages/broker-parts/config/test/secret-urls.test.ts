@@ -1,6 +1,8 @@
-import { assignmentsOf, brokerSchema, printConfig } from "@mon/config";
-import { homeOf, shownValueOf } from "@mon/config/versions";
 import { describe, expect, it } from "vitest";
+import { assignmentsOf } from "../src/assignments.ts";
+import { brokerSchema } from "../src/broker/schema.ts";
+import { printConfig } from "../src/print.ts";
+import { homeOf, shownValueOf } from "../src/versions.ts";
 import { configErrorOf, load, loadYaml } from "./broker-config.ts";
 
 const url = "https://127.0.0.1:1/services/SECRET?token=SECRET";

@@ -1,14 +1,10 @@
-import {
-  type ConfigInput,
-  defineSchema,
-  describeSchema,
-  key,
-  loadConfig,
-  printConfig,
-  type Schema,
-  text,
-} from "@mon/config";
 import { describe, expect, test } from "vitest";
+import { describeSchema } from "../src/describe.ts";
+import { key } from "../src/key.ts";
+import { type ConfigInput, loadConfig } from "../src/load.ts";
+import { printConfig } from "../src/print.ts";
+import { defineSchema, type Schema } from "../src/schema.ts";
+import { text } from "../src/value-type.ts";
 import { configErrorOf } from "./broker-config.ts";
 
 interface Config {

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
-import { brokerSchema } from "@mon/config";
+import { expect, it } from "vitest";
+import { brokerSchema } from "../src/broker/schema.ts";
 import {
   differenceOf,
   encodeVersionsCommand,
@@ -10,8 +11,7 @@ import {
   shownValueOf,
   type VersionsCommand,
   VersionsFsm,
-} from "@mon/config/versions";
-import { expect, it } from "vitest";
+} from "../src/versions.ts";
 import { configErrorOf, load } from "./broker-config.ts";
 
 function commit(base: number, key: string, after: string, more = {}): VersionsCommand {

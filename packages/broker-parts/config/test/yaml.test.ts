@@ -1,4 +1,4 @@
-import { parseYaml } from "@mon/config-file/yaml";
+import { parseYaml } from "@mon/config-file/internal";
 import { expect, it } from "vitest";
 import { plainValue, readYaml } from "../src/yaml-document.ts";
 

@@ -1,11 +1,6 @@
-import { parseHostAndPort } from "@mon/base/address";
-import {
-  type AgentIdentity,
-  type IdentityVerdict,
-  identityOf,
-  judgeIdentity,
-  type ScanDialer,
-} from "@mon/hostmgr/hosts";
+import { parseHostAndPort } from "@mon/base/internal";
+import type { ScanDialer } from "@mon/hostmgr/hosts";
+import { type AgentIdentity, type IdentityVerdict, identityOf, judgeIdentity } from "@mon/hostmgr/internal";
 import { type AddressChooser, HostIoError } from "@mon/hostmgr-node";
 
 /** Whether an agent listens at an address, and may report here. */

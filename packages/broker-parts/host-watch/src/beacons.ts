@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { type Clock, monotonicNow } from "@mon/base";
+import { type Clock, monotonicNow } from "@mon/base/internal";
 import { type Beacon, BeaconReader, BeaconSender, beaconKeyOf, type HostSighting } from "@mon/hostmgr/hosts";
 import { MulticastSocket } from "@mon/hostmgr-node";
 import type { Logger } from "@mon/runtime";

@@ -1,12 +1,6 @@
-import { parseHostAndPort } from "@mon/base/address";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import {
-  type BrokerConfig,
-  ConfigError,
-  type HostCheckRule,
-  type Setting,
-  withoutUrlSecrets,
-} from "@mon/config";
+import { InvalidInputError, parseHostAndPort } from "@mon/base/internal";
+import type { BrokerConfig, HostCheckRule, Setting } from "@mon/config";
+import { ConfigError, withoutUrlSecrets } from "@mon/config-file/internal";
 import { type CheckInput, type CheckSpec, type Host, resolveCheck } from "@mon/hostmgr/hosts";
 import { AddressChooser } from "@mon/hostmgr-node";
 import { matchesGlob } from "@mon/intake";

@@ -1,4 +1,5 @@
-import type { Beacon, BeaconFault } from "@mon/hostmgr/hosts";
+import type { Beacon } from "@mon/hostmgr/hosts";
+import type { BeaconFault } from "@mon/hostmgr/internal";
 import { LRUCache } from "lru-cache";
 
 /** Peer addresses from beacons, for a broker that wants to join a cluster. */

@@ -1,10 +1,10 @@
 import type { ConnectRouter } from "@connectrpc/connect";
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { BrokerConfig } from "@mon/config";
 import type { Beacon } from "@mon/hostmgr/hosts";
 import { type AddressChooser, createScanDialer } from "@mon/hostmgr-node";
-import { ScanPeerService } from "@mon/proto";
-import { type MemberGate, servePeers } from "@mon/rpc/internal";
+import { ScanPeerService } from "@mon/proto/internal";
+import { type MemberGate, servePeers } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { AgentVerifier } from "./agent-verifier.ts";

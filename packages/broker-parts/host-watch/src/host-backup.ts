@@ -1,7 +1,8 @@
-import type { Clock } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { type Host, type HostRecord, recordOf } from "@mon/hostmgr/hosts";
-import { decodeHosts, encodeHosts } from "@mon/shared-state/internal";
+import type { Clock } from "@mon/base/internal";
+import { InvalidInputError } from "@mon/base/internal";
+import type { Host, HostRecord } from "@mon/hostmgr/hosts";
+import { recordOf } from "@mon/hostmgr/internal";
+import { decodeHosts, encodeHosts } from "@mon/shared-state";
 import type { HostWatch } from "./host-watch.ts";
 
 type Hosts = Pick<HostWatch, "hosts" | "see" | "relabel" | "maintain">;

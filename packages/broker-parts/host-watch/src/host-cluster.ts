@@ -1,6 +1,6 @@
 import type { Client } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
-import type { HostPeerService, ScanPeerService } from "@mon/proto";
+import type { HostPeerService, ScanPeerService } from "@mon/proto/internal";
 
 /** A client of another broker's host service. */
 export type HostPeerClient = Client<typeof HostPeerService>;

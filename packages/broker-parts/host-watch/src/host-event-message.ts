@@ -1,14 +1,14 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { Host, HostSighting } from "@mon/hostmgr/hosts";
 import type {
   CheckState,
   HeardReport,
-  Host,
   HostHandover,
-  HostSighting,
   HostTransition,
   Maintenance,
-} from "@mon/hostmgr/hosts";
-import * as wire from "@mon/proto";
+} from "@mon/hostmgr/internal";
+import type * as wire from "@mon/proto";
+import * as peer from "@mon/proto/internal";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 import {
   checkMessage,
@@ -24,7 +24,7 @@ import {
 } from "./host-message.ts";
 
 /** Converts an event to its wire message, for another broker. */
-export function eventMessage(event: HostEvent): MessageInitShape<typeof wire.HostWordSchema> {
+export function eventMessage(event: HostEvent): MessageInitShape<typeof peer.HostWordSchema> {
   const { key } = event;
   switch (event.is) {
     case "sighting":
@@ -62,7 +62,7 @@ export function eventMessage(event: HostEvent): MessageInitShape<typeof wire.Hos
  * @param aheadMs - how far this broker's clock is ahead of the sender's. The times of leases, heartbeats and reports are
  *   shifted to this broker's clock
  */
-export function eventOf({ key, word }: wire.HostWord, aheadMs = 0): HostEvent | undefined {
+export function eventOf({ key, word }: peer.HostWord, aheadMs = 0): HostEvent | undefined {
   switch (word.case) {
     case "sighting": {
       const sighting = sightingOf(word.value, aheadMs);
@@ -97,13 +97,13 @@ export function eventOf({ key, word }: wire.HostWord, aheadMs = 0): HostEvent | 
   }
 }
 
-const { TAKEN, REFUSED, ELSEWHERE } = wire.HostWordFate;
+const { TAKEN, REFUSED, ELSEWHERE } = peer.HostWordFate;
 
-export function outcomeMessage(outcome: HostEventOutcome): wire.HostWordFate {
+export function outcomeMessage(outcome: HostEventOutcome): peer.HostWordFate {
   return { applied: TAKEN, unreplicated: TAKEN, refused: REFUSED, "not owner": ELSEWHERE }[outcome];
 }
 
-export function outcomeOf(fate: wire.HostWordFate): HostEventOutcome {
+export function outcomeOf(fate: peer.HostWordFate): HostEventOutcome {
   return fate === TAKEN ? "applied" : fate === ELSEWHERE ? "not owner" : "refused";
 }
 
@@ -111,12 +111,12 @@ export function outcomeOf(fate: wire.HostWordFate): HostEventOutcome {
 export function hostAnswer(
   host: Host,
   brokerId: string,
-): MessageInitShape<typeof wire.AskForHostResponseSchema> {
+): MessageInitShape<typeof peer.AskForHostResponseSchema> {
   return { host: watchedHostMessage(host, brokerId), memory: handoverMessage(host) };
 }
 
 /** Converts a response to `AskForHost` to a host, or returns undefined if it has none. */
-export function hostOfAnswer({ host, memory }: wire.AskForHostResponse): Host | undefined {
+export function hostOfAnswer({ host, memory }: peer.AskForHostResponse): Host | undefined {
   const state = host && hostStates.nameOf(host.state);
   if (host === undefined || memory === undefined || state === undefined) return undefined;
   const { key, hostId, agentVersion, addresses, labels, sinceMs, maintenance } = host;
@@ -140,13 +140,13 @@ export type HostActivity = Pick<Host, "lastReportMs" | "lastHeartbeatMs" | "stri
 export function activityMessage(
   host: Host,
   withStrip: boolean,
-): MessageInitShape<typeof wire.HostSignsSchema> {
+): MessageInitShape<typeof peer.HostSignsSchema> {
   const { key, lastReportMs = 0, lastHeartbeatMs = 0 } = host;
   const times = { lastReportMs: BigInt(lastReportMs), lastHeartbeatMs: BigInt(lastHeartbeatMs) };
   return { key, ...times, strip: withStrip ? stripMessage(host) : [] };
 }
 
-export function activityOf({ lastReportMs, lastHeartbeatMs, strip }: wire.HostSigns): HostActivity {
+export function activityOf({ lastReportMs, lastHeartbeatMs, strip }: peer.HostSigns): HostActivity {
   return {
     lastReportMs: Number(lastReportMs) || undefined,
     lastHeartbeatMs: Number(lastHeartbeatMs) || undefined,
@@ -159,7 +159,7 @@ function reportMessage({
   delayMs = 0,
   known,
   isLast = false,
-}: HeardReport): MessageInitShape<typeof wire.HostReportedSchema> {
+}: HeardReport): MessageInitShape<typeof peer.HostReportedSchema> {
   const { intervalMs = 0, ageMs = 0 } = known ?? {};
   return {
     atMs: BigInt(atMs),
@@ -170,7 +170,7 @@ function reportMessage({
   };
 }
 
-function reportOf(message: wire.HostReported, aheadMs: number): HeardReport {
+function reportOf(message: peer.HostReported, aheadMs: number): HeardReport {
   const { atMs, delayMs, intervalMs, ageMs, isLast } = message;
   const known = { intervalMs: Number(intervalMs), ageMs: Number(ageMs) };
   return {
@@ -181,7 +181,7 @@ function reportOf(message: wire.HostReported, aheadMs: number): HeardReport {
   };
 }
 
-function sightingMessage(sighting: HostSighting): MessageInitShape<typeof wire.HostSightingSchema> {
+function sightingMessage(sighting: HostSighting): MessageInitShape<typeof peer.HostSightingSchema> {
   const { source, address = "", hostId = "", labels, agentVersion = "", leaseMs = 0, atMs } = sighting;
   return {
     source: hostSources.valueOf(source),
@@ -191,12 +191,12 @@ function sightingMessage(sighting: HostSighting): MessageInitShape<typeof wire.H
     ...(labels !== undefined && { labels: { values: Object.fromEntries(labels) } }),
     leaseMs: BigInt(leaseMs),
     atMs: BigInt(atMs),
-    kind: sighting.kind === undefined ? wire.HostKind.UNSPECIFIED : hostKinds.valueOf(sighting.kind),
+    kind: sighting.kind === undefined ? peer.HostKind.UNSPECIFIED : hostKinds.valueOf(sighting.kind),
     ...(sighting.origin && { origin: hostOrigins.valueOf(sighting.origin) }),
   };
 }
 
-function sightingOf(message: wire.HostSighting, aheadMs: number): HostSighting | undefined {
+function sightingOf(message: peer.HostSighting, aheadMs: number): HostSighting | undefined {
   const { address, hostId, labels, agentVersion, leaseMs, atMs } = message;
   const source = hostSources.nameOf(message.source);
   if (source === undefined || (address === "" && hostId === "")) return undefined;
@@ -219,7 +219,7 @@ function maintenanceOf(message: wire.HostMaintenance | undefined): Maintenance |
   return { untilMs: Number(untilMs) || undefined, by, reason };
 }
 
-function handoverMessage(handover: HostHandover): MessageInitShape<typeof wire.HostMemorySchema> {
+function handoverMessage(handover: HostHandover): MessageInitShape<typeof peer.HostMemorySchema> {
   const { checks, transitions, sources, lastReportMs = 0, lastHeartbeatMs = 0 } = handover;
   return {
     checks: [...checks].map(([checkId, check]) => {
@@ -239,7 +239,7 @@ function handoverMessage(handover: HostHandover): MessageInitShape<typeof wire.H
 }
 
 /** Leaves out what this version does not know, such as a state that a newer broker has. */
-function handoverOf(message: wire.HostMemory, aheadMs = 0): HostHandover {
+function handoverOf(message: peer.HostMemory, aheadMs = 0): HostHandover {
   const { checks, strip, transitions, sources, lastReportMs, lastHeartbeatMs } = message;
   return {
     checks: new Map(checks.flatMap((check) => checkOf(check))),
@@ -265,7 +265,7 @@ function stripOf(strip: readonly wire.CheckPoint[]): Host["strip"] {
   });
 }
 
-function checkOf({ check, successes, failures }: wire.HostCheckMemory): [string, CheckState][] {
+function checkOf({ check, successes, failures }: peer.HostCheckMemory): [string, CheckState][] {
   if (check === undefined) return [];
   const { checkId, lastAtMs, lastDurationMs: durationMs, output } = check;
   const lastStatus = checkStatuses.nameOf(check.lastStatus);

@@ -1,12 +1,11 @@
+import type { HostMonitor, HostSighting } from "@mon/hostmgr/hosts";
 import type {
   HeardReport,
   HostHandover,
-  HostMonitor,
-  HostSighting,
   HostSource,
   MachineIdentity,
   Maintenance,
-} from "@mon/hostmgr/hosts";
+} from "@mon/hostmgr/internal";
 
 /** An event about a host, addressed to the broker that watches it. */
 export type HostEvent = { readonly key: string } & (

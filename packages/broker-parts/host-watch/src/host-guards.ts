@@ -1,5 +1,6 @@
-import type { GuardAlarm, HostMonitor } from "@mon/hostmgr/hosts";
-import { callPeers, type Peers } from "@mon/rpc/internal";
+import type { HostMonitor } from "@mon/hostmgr/hosts";
+import type { GuardAlarm } from "@mon/hostmgr/internal";
+import { callPeers, type Peers } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { HostPeerClient } from "./host-cluster.ts";
 import { alarmOf } from "./host-message.ts";

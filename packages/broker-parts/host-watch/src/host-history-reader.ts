@@ -1,4 +1,5 @@
-import type { Host, HostTransition } from "@mon/hostmgr/hosts";
+import type { Host } from "@mon/hostmgr/hosts";
+import type { HostTransition } from "@mon/hostmgr/internal";
 import { type QuerySource, queryRange } from "@mon/query";
 import { findHistoryHostIds } from "@mon/store/internal";
 import { LRUCache } from "lru-cache";

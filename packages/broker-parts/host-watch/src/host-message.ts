@@ -1,17 +1,17 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { Host, HostState } from "@mon/hostmgr/hosts";
 import type {
   CheckState,
   CheckStatus,
   GuardAlarm,
-  Host,
   HostKind,
   HostOrigin,
   HostSource,
-  HostState,
   HostTransition,
   Maintenance,
-} from "@mon/hostmgr/hosts";
+} from "@mon/hostmgr/internal";
 import * as wire from "@mon/proto";
+import * as peer from "@mon/proto/internal";
 
 /** The values of a Protobuf enum and their names in this package. 0 has no name. */
 class EnumNames<Name extends string, Value extends number> {
@@ -56,16 +56,16 @@ export const hostSources: EnumNames<HostSource, wire.HostSource> = new EnumNames
   report: wire.HostSource.REPORT,
 });
 
-export const hostOrigins: EnumNames<HostOrigin, wire.HostOrigin> = new EnumNames({
-  probe: wire.HostOrigin.PROBE,
-  own: wire.HostOrigin.OWN,
+export const hostOrigins: EnumNames<HostOrigin, peer.HostOrigin> = new EnumNames({
+  probe: peer.HostOrigin.PROBE,
+  own: peer.HostOrigin.OWN,
 });
 
-export const hostKinds: EnumNames<HostKind, wire.HostKind> = new EnumNames({
-  history: wire.HostKind.HISTORY,
-  sender: wire.HostKind.SENDER,
-  instance: wire.HostKind.INSTANCE,
-  machine: wire.HostKind.MACHINE,
+export const hostKinds: EnumNames<HostKind, peer.HostKind> = new EnumNames({
+  history: peer.HostKind.HISTORY,
+  sender: peer.HostKind.SENDER,
+  instance: peer.HostKind.INSTANCE,
+  machine: peer.HostKind.MACHINE,
 });
 
 export const checkStatuses: EnumNames<CheckStatus, wire.CheckStatus> = new EnumNames({

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ServiceImpl } from "@connectrpc/connect";
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { BrokerConfig } from "@mon/config";
 import { createScanDialer } from "@mon/hostmgr-node";
 import type { Intake } from "@mon/intake";
@@ -8,7 +8,7 @@ import type { HostService } from "@mon/proto";
 import type { QuerySource } from "@mon/query";
 import type { Routes } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
-import type { HostLister } from "@mon/store";
+import type { HostLister } from "@mon/store/internal";
 import type { Registry } from "prom-client";
 import { AgentVerifier } from "./agent-verifier.ts";
 import { AllowedAddresses } from "./allowed-addresses.ts";

@@ -1,4 +1,4 @@
-import { freshMs } from "@mon/hostmgr/hosts";
+import { freshMs } from "@mon/hostmgr/internal";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 
 /** Dependencies of {@link HostOutbox}. */

@@ -1,6 +1,7 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { Host } from "@mon/hostmgr/hosts";
-import { type HostPeerService, HostState } from "@mon/proto";
+import { HostState } from "@mon/proto";
+import type { HostPeerService } from "@mon/proto/internal";
 import type { Rejections } from "./fleet/rejections.ts";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 import { activityMessage, eventOf, hostAnswer, outcomeMessage } from "./host-event-message.ts";

@@ -1,9 +1,10 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type ClusterState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
-import type { Confirmer, Host, PeerCounts } from "@mon/hostmgr/hosts";
+import type { Host } from "@mon/hostmgr/hosts";
+import type { Confirmer, PeerCounts } from "@mon/hostmgr/internal";
 import { HostState } from "@mon/proto";
-import { callPeers, type Peers } from "@mon/rpc/internal";
+import { callPeers, type Peers } from "@mon/rpc";
 import type { HostPeerClient } from "./host-cluster.ts";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 import {

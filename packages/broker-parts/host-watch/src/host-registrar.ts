@@ -1,7 +1,8 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { Clock } from "@mon/base";
-import { parseHostAndPort } from "@mon/base/address";
-import type { HostSighting, HostSource, Maintenance } from "@mon/hostmgr/hosts";
+import type { Clock } from "@mon/base/internal";
+import { parseHostAndPort } from "@mon/base/internal";
+import type { HostSighting } from "@mon/hostmgr/hosts";
+import type { HostSource, Maintenance } from "@mon/hostmgr/internal";
 import { type AddressChooser, HostIoError } from "@mon/hostmgr-node";
 import type { Caller } from "@mon/rpc";
 import type { AgentVerifier } from "./agent-verifier.ts";

@@ -4,7 +4,7 @@ import {
   hostLabelPattern,
   hostLabelsMax,
   hostLabelValueMax,
-} from "@mon/hostmgr/hosts";
+} from "@mon/hostmgr/internal";
 import * as z from "zod";
 import { HostRequestError } from "./host-request-error.ts";
 

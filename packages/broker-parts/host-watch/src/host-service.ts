@@ -1,15 +1,8 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import type {
-  FeedItem,
-  GuardAlarm,
-  Host,
-  HostOrder,
-  HostPage,
-  HostQuery,
-  WatchOptions,
-} from "@mon/hostmgr/hosts";
+import { InvalidInputError } from "@mon/base/internal";
+import type { Host, HostPage, HostQuery } from "@mon/hostmgr/hosts";
+import type { FeedItem, GuardAlarm, HostOrder, WatchOptions } from "@mon/hostmgr/internal";
 import {
   CheckPointSchema,
   type FindHostsRequest,

@@ -1,31 +1,33 @@
 import { hostname } from "node:os";
 import type { ConnectRouter } from "@connectrpc/connect";
-import { type Clock, monotonicNow } from "@mon/base";
+import { type Clock, monotonicNow } from "@mon/base/internal";
 import type { ClusterState } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { HostRecord, HostsCommand } from "@mon/hostmgr/hosts";
 import {
-  defaultVerdictOptions,
-  type FeedItem,
   type Host,
   HostMonitor,
   type HostMonitorDeps,
   type HostPage,
   type HostQuery,
   type HostSighting,
+  outagesOf,
+} from "@mon/hostmgr/hosts";
+import {
+  defaultVerdictOptions,
+  type FeedItem,
   type HostSource,
   isHistoryOnly,
   type Maintenance,
-  outagesOf,
   type WatchOptions,
-} from "@mon/hostmgr/hosts";
-import { type LoopLag, watchLoopLag } from "@mon/hostmgr-node";
-import { HostPeerService } from "@mon/proto";
+} from "@mon/hostmgr/internal";
+import { type LoopLag, watchLoopLag } from "@mon/hostmgr-node/internal";
+import { HostPeerService } from "@mon/proto/internal";
 import type { QuerySource } from "@mon/query";
-import { peerMessageBytesMax } from "@mon/rpc";
-import { type MemberGate, servePeers } from "@mon/rpc/internal";
+import { type MemberGate, peerMessageBytesMax, servePeers } from "@mon/rpc";
 import { type Logger, pause, Recurring } from "@mon/runtime";
-import type { Fragment, HostLister } from "@mon/store";
+import type { Fragment } from "@mon/store";
+import type { HostLister } from "@mon/store/internal";
 import { isInternalHost } from "@mon/store/internal";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import type { AllowedAddresses } from "./allowed-addresses.ts";

@@ -1,4 +1,4 @@
-import { noInstance } from "@mon/store";
+import { noInstance } from "@mon/store/internal";
 import { ascii, decodeLabel, labelField, SampleCursor } from "./sample-cursor.ts";
 
 /** What a report says about its host. */

@@ -1,4 +1,5 @@
-import type { AgentIdentity, ListedHost } from "@mon/hostmgr/hosts";
+import type { ListedHost } from "@mon/hostmgr/hosts";
+import type { AgentIdentity } from "@mon/hostmgr/internal";
 import type { Logger } from "@mon/runtime";
 import type { AgentVerifier } from "./agent-verifier.ts";
 

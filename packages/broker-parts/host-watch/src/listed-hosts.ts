@@ -1,6 +1,8 @@
-import type { Clock } from "@mon/base";
-import { HostList, type HostSighting, type ListedHost } from "@mon/hostmgr/hosts";
-import { type AddressChooser, HostFile, type HostFileReading, hostFileProblemText } from "@mon/hostmgr-node";
+import type { Clock } from "@mon/base/internal";
+import type { HostSighting, ListedHost } from "@mon/hostmgr/hosts";
+import { HostList } from "@mon/hostmgr/internal";
+import { type AddressChooser, HostFile } from "@mon/hostmgr-node";
+import { type HostFileReading, hostFileProblemText } from "@mon/hostmgr-node/internal";
 import type { Logger } from "@mon/runtime";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import { ListedAgents } from "./listed-agents.ts";

@@ -1,4 +1,4 @@
-import type { HostKind, HostOrigin, MachineIdentity } from "@mon/hostmgr/hosts";
+import type { HostKind, HostOrigin, MachineIdentity } from "@mon/hostmgr/internal";
 import { hostLabelNames, isUnnamed, originOf } from "./life-sign.ts";
 import { ascii, decodeLabel, SampleCursor } from "./sample-cursor.ts";
 

@@ -6,10 +6,9 @@ import {
   type MachineIdentity,
   ReportRhythm,
   strongerKind,
-} from "@mon/hostmgr/hosts";
+} from "@mon/hostmgr/internal";
 import type { Fragment } from "@mon/store";
-import { HostRecords } from "@mon/store/driver";
-import { firstSampleOf, isInternalHost, slotsOf } from "@mon/store/internal";
+import { firstSampleOf, HostRecords, isInternalHost, slotsOf } from "@mon/store/internal";
 import { beginsWithStaleMarker, FailedTargets, type LifeSign, lifeSignOf } from "./life-sign.ts";
 import { hostOriginOf, identitiesOf, inspect, isLocalName, signatureOf } from "./report-inspection.ts";
 

@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { HostMonitor } from "@mon/hostmgr/hosts";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 

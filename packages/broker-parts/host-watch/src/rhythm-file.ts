@@ -1,6 +1,5 @@
-import type { FormerRhythm, KeptRhythm } from "@mon/hostmgr/hosts";
-import { type Logger, Recurring } from "@mon/runtime";
-import { JsonFile } from "@mon/runtime/internal";
+import type { FormerRhythm, KeptRhythm } from "@mon/hostmgr/internal";
+import { JsonFile, type Logger, Recurring } from "@mon/runtime";
 import * as z from "zod";
 
 /** Dependencies of {@link RhythmFile}. */

@@ -1,4 +1,4 @@
-import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
+import { fieldEnd, tag, varintEnd } from "@mon/store/internal";
 
 /** The bits of Prometheus's stale marker, which ends a series. */
 const stale = { high: 0x7ff0_0000, low: 2 };

@@ -1,5 +1,5 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import type { ScanPeerService } from "@mon/proto";
+import type { ScanPeerService } from "@mon/proto/internal";
 import { withConnectErrors } from "./host-request-error.ts";
 import { scanMessage } from "./scan-message.ts";
 import type { Scans } from "./scans.ts";

@@ -1,6 +1,7 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { type BrokerConfig, ConfigError, type Setting } from "@mon/config";
-import { AddressSpace, parseRange, rangeRefusalOf } from "@mon/hostmgr/hosts";
+import { InvalidInputError } from "@mon/base/internal";
+import type { BrokerConfig, Setting } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
+import { AddressSpace, parseRange, rangeRefusalOf } from "@mon/hostmgr/internal";
 
 /**
  * Checks the ranges of scheduled scans at the start, since otherwise each scan would fail.

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Clock, monotonicNow, type Timer } from "@mon/base";
+import { type Clock, monotonicNow, type Timer } from "@mon/base/internal";
 import type { Logger } from "@mon/runtime";
 import { HostRequestError } from "./host-request-error.ts";
 import type { ScanRequest } from "./scan-target.ts";

@@ -1,5 +1,5 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { formatRange, type IpRange, overlaps, parseRange } from "@mon/hostmgr/hosts";
+import { InvalidInputError } from "@mon/base/internal";
+import { formatRange, type IpRange, overlaps, parseRange } from "@mon/hostmgr/internal";
 import type { HostScan } from "@mon/proto";
 import { HostRequestError } from "./host-request-error.ts";
 

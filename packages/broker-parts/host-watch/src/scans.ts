@@ -1,17 +1,14 @@
 import { randomUUID } from "node:crypto";
-import type { Clock } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import type { Clock } from "@mon/base/internal";
+import { InvalidInputError } from "@mon/base/internal";
 import {
   type HostSighting,
-  type IpRange,
-  overlaps,
-  parseRange,
-  rangeRefusalOf,
   Scan,
   type ScanDialer,
   type ScanFinding,
   type ScanProgress,
 } from "@mon/hostmgr/hosts";
+import { type IpRange, overlaps, parseRange, rangeRefusalOf } from "@mon/hostmgr/internal";
 import type { Logger } from "@mon/runtime";
 import { HostRequestError } from "./host-request-error.ts";
 import { type ScanRequest, targetOf } from "./scan-target.ts";

@@ -1,6 +1,7 @@
 import type { CallOptions, Client } from "@connectrpc/connect";
-import { type HostScan, type ScanPeerService, ScanState } from "@mon/proto";
-import { callPeers, type Peers } from "@mon/rpc/internal";
+import { type HostScan, ScanState } from "@mon/proto";
+import type { ScanPeerService } from "@mon/proto/internal";
+import { callPeers, type Peers } from "@mon/rpc";
 import { scanMessage } from "./scan-message.ts";
 import { type ScanRequest, scanOf, targetOf } from "./scan-target.ts";
 import type { Scans } from "./scans.ts";

@@ -1,6 +1,6 @@
 import { Code, createClient, createRouterTransport } from "@connectrpc/connect";
 import { ClaimService } from "@mon/proto";
-import { externalLabelsPart, LocalLog } from "@mon/shared-state/internal";
+import { externalLabelsPart, LocalLog } from "@mon/shared-state";
 import { expect, it } from "vitest";
 import { claimFromMessage } from "../src/claims/claim-messages.ts";
 import { ClaimNode } from "../src/claims/claim-node.ts";

@@ -1,7 +1,8 @@
 import { create } from "@bufbuild/protobuf";
 import type { HostState } from "@mon/hostmgr/hosts";
 import { RejectionLog } from "@mon/intake";
-import { ListOwnRejectionsResponseSchema, Reason } from "@mon/proto";
+import { Reason } from "@mon/proto";
+import { ListOwnRejectionsResponseSchema } from "@mon/proto/internal";
 import { describe, expect, it } from "vitest";
 import { episodesIn } from "../src/fleet/host-episodes.ts";
 import { Rejections } from "../src/fleet/rejections.ts";

@@ -1,6 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import type { Host, HostHandover } from "@mon/hostmgr/hosts";
-import { AskForHostResponseSchema, HostWordSchema } from "@mon/proto";
+import type { Host } from "@mon/hostmgr/hosts";
+import type { HostHandover } from "@mon/hostmgr/internal";
+import { AskForHostResponseSchema, HostWordSchema } from "@mon/proto/internal";
 import fc, { type Arbitrary } from "fast-check";
 import { expect, it } from "vitest";
 import type { HostEvent } from "../src/host-event.ts";

@@ -1,6 +1,7 @@
-import { type Fragment, fragmentFromSamples, Kind, noInstance } from "@mon/store";
+import { type Fragment, fragmentFromSamples, Kind } from "@mon/store";
+import { noInstance } from "@mon/store/internal";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { HostNode } from "../src/index.ts";
+import type { HostNode } from "../src/host-node.ts";
 import { configOf, startedOn, temporaryFile } from "./support/started-node.ts";
 
 const second = 1_000;

@@ -2,12 +2,12 @@ import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import { ConfigError } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import { ScanState } from "@mon/proto";
 import { fragmentFromSamples, Kind } from "@mon/store";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import type { HostNode } from "../src/index.ts";
+import type { HostNode } from "../src/host-node.ts";
 import { configOf, startedOn, temporaryFile } from "./support/started-node.ts";
 
 const loopback = "hosts.ranges=[127.0.0.0/8]";

@@ -1,6 +1,7 @@
 import { Code, ConnectError, createClient, createRouterTransport } from "@connectrpc/connect";
 import { emptyClusterState, type Member } from "@mon/cluster";
-import { HostPeerService, HostState, HostWordFate } from "@mon/proto";
+import { HostState } from "@mon/proto";
+import { HostPeerService, HostWordFate } from "@mon/proto/internal";
 import { expect, it } from "vitest";
 import { HostPeers } from "../src/host-peers.ts";
 

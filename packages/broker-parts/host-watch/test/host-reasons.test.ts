@@ -1,4 +1,5 @@
-import { defaultVerdictOptions, type Host, HostRegistry, newCheck, verdictOn } from "@mon/hostmgr/hosts";
+import { type Host, HostRegistry } from "@mon/hostmgr/hosts";
+import { defaultVerdictOptions, newCheck, verdictOn } from "@mon/hostmgr/internal";
 import { expect, it } from "vitest";
 import { codeOfReason, reasonOfCode } from "../src/host-reasons.ts";
 

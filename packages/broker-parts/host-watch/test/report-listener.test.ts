@@ -1,4 +1,4 @@
-import type { HeardReport } from "@mon/hostmgr/hosts";
+import type { HeardReport } from "@mon/hostmgr/internal";
 import { type Fragment, fragmentFromSamples } from "@mon/store";
 import { describe, expect, it } from "vitest";
 import { lifeSignOf } from "../src/life-sign.ts";

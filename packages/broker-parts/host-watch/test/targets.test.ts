@@ -1,12 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { createClient, createRouterTransport } from "@connectrpc/connect";
-import {
-  type ScrapeAgent,
-  ScrapeAgentSchema,
-  TargetPeerService,
-  TargetService,
-  TargetState,
-} from "@mon/proto";
+import { type ScrapeAgent, ScrapeAgentSchema, TargetService, TargetState } from "@mon/proto";
+import { TargetPeerService } from "@mon/proto/internal";
 import { expect, it } from "vitest";
 import { GroupTable } from "../src/targets/group-table.ts";
 import { TargetNode } from "../src/targets/target-node.ts";

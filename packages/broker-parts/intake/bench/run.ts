@@ -2,10 +2,12 @@ import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { parseArgs } from "node:util";
 import { fromBinary } from "@bufbuild/protobuf";
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { ReportSchema } from "@mon/proto";
 import type { WriteFate } from "@mon/store";
-import { BatchReader, defaultRules, Intake } from "../src/index.ts";
+import { BatchReader } from "../src/batch.ts";
+import { Intake } from "../src/intake.ts";
+import { defaultRules } from "../src/rules.ts";
 import { createReports } from "./reports.ts";
 
 const { positionals } = parseArgs({ allowPositionals: true });

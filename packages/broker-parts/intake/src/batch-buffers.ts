@@ -1,4 +1,4 @@
-import { BufferPool, freeBuffer } from "@mon/base";
+import { BufferPool, freeBuffer } from "@mon/base/internal";
 
 /** Size of the blocks from which small buffers are allocated. */
 const blockBytes = 65_536;

@@ -1,15 +1,16 @@
 import type { Fragment } from "@mon/store";
 import {
   beginsWithInstance,
+  encodeSlots,
   hostHash,
   type Layout,
   murmur3Of,
   type SampleSlots,
   type SeriesDictionary,
+  SlotFragment,
   tag,
   WordBuffer,
-} from "@mon/store/driver";
-import { encodeSlots, SlotFragment } from "@mon/store/internal";
+} from "@mon/store/internal";
 import { BatchBuffers } from "./batch-buffers.ts";
 import { quotable } from "./check-sample.ts";
 import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts";

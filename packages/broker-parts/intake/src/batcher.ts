@@ -1,4 +1,4 @@
-import { type Clock, monotonicNow, type Timer } from "@mon/base";
+import { type Clock, monotonicNow, type Timer } from "@mon/base/internal";
 import type { Fragment, WriteFate } from "@mon/store";
 import { assertIntegers } from "./integer-bounds.ts";
 import { type PendingWrite, WriteQueue } from "./write-queue.ts";

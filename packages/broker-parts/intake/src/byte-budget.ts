@@ -22,13 +22,6 @@ export class OverloadError extends Error {
   constructor() {
     super("the broker is overloaded, try again shortly");
   }
-
-  /** Matches by name, so that `instanceof` also works when npm has installed two versions of this package. */
-  static override [Symbol.hasInstance](error: unknown): boolean {
-    return this === OverloadError
-      ? error instanceof Error && error.name === "OverloadError"
-      : super[Symbol.hasInstance](error);
-  }
 }
 
 /** Limits the bytes in flight. Requests over the limit wait in FIFO order, so that small ones cannot starve a large one. */

@@ -1,5 +1,4 @@
-import { SampleFlag } from "@mon/store";
-import { compareSeries, fieldEnd, tag, varintEnd } from "@mon/store/driver";
+import { compareSeries, fieldEnd, SampleFlag, tag, varintEnd } from "@mon/store/internal";
 import type { BatchBuffers } from "./batch-buffers.ts";
 import { isHostId, isSameText, utf8Text } from "./characters.ts";
 import { checkTexts, checkValue, quotable, rangeFault, sampleValue } from "./check-sample.ts";

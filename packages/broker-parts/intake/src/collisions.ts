@@ -1,7 +1,7 @@
 import { decodeSamples, type Fragment, type Sample, seriesKey } from "@mon/store";
-import { hostHash } from "@mon/store/driver";
 import {
   hashedSamplesOf,
+  hostHash,
   instanceCounterWord,
   isHistogramPart,
   isListed,

@@ -1,6 +1,13 @@
 import type { Fragment, WriteFate } from "@mon/store";
-import { beginsWithInstance, hostHash } from "@mon/store/driver";
-import { hashedSamplesOf, longHashWords, mixFirst, mixSecond, slotsOf } from "@mon/store/internal";
+import {
+  beginsWithInstance,
+  hashedSamplesOf,
+  hostHash,
+  longHashWords,
+  mixFirst,
+  mixSecond,
+  slotsOf,
+} from "@mon/store/internal";
 import type { WriteListener } from "./submission.ts";
 
 /** What identifies a fragment; see {@link repeatKeyOf}. */

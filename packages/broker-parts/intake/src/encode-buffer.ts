@@ -1,5 +1,5 @@
-import { copyWords } from "@mon/base";
-import type { ValueBits } from "@mon/store";
+import { copyWords } from "@mon/base/internal";
+import type { ValueBits } from "@mon/store/internal";
 
 const encoder = new TextEncoder();
 /** Ranges up to this length are copied word by word, which is faster for them than `copyWithin`. */

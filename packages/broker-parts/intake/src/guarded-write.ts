@@ -1,4 +1,4 @@
-import { type Clock, sleep } from "@mon/base";
+import { type Clock, sleep } from "@mon/base/internal";
 import type { Fragment, WriteFate } from "@mon/store";
 
 /** Writes fragments, and returns a result for each. */

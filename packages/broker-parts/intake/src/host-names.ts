@@ -1,4 +1,4 @@
-import { hostIdFromAddress } from "@mon/base/address";
+import { hostIdFromAddress } from "@mon/base/internal";
 
 /** Maximum number of label values whose host id is cached. */
 const knownMax = 65_536;

@@ -1,22 +1,23 @@
 /**
  * Validates, cleans, deduplicates and batches reports, and writes them to a store. The package does no I/O of its own: the caller
  * provides the store, the clock and the options.
- *
- * @packageDocumentation
  */
 
-export { BatchReader, type ReadBatch } from "./batch.ts";
-export {
-  Batcher,
-  type BatcherOptions,
-  defaultBatcherOptions,
-  type Write,
-} from "./batcher.ts";
-export { ByteBudget } from "./byte-budget.ts";
+export { BatchReader } from "./batch.ts";
+export { type BatcherOptions, defaultBatcherOptions } from "./batcher.ts";
+export { ByteBudget, OverloadError, type RequestGate } from "./byte-budget.ts";
 export { type Collision, Collisions } from "./collisions.ts";
+export { columnRowsMin } from "./columns/row-range.ts";
 export type { SampleTable } from "./columns/sample-table.ts";
+export {
+  areSameTimestamps,
+  partsOf,
+  type TablePart,
+  tableSeriesBytesMax,
+  timestampsKey,
+} from "./columns/table-parts.ts";
 export { createCounters, type IntakeCounters } from "./counters.ts";
-export type { Fault, FoundFaults } from "./fault.ts";
+export type { Fault } from "./fault.ts";
 export type {
   HistogramFault,
   HistogramOutcome,
@@ -41,23 +42,15 @@ export {
   type MetricType,
   metricTypes,
 } from "./metric-metadata.ts";
-export type { Outcome, Refusal } from "./outcome.ts";
-export type { PlainLabel, PlainReport, PlainSample, PlainText, TextRange } from "./plain-report.ts";
-export { type OpenTelemetryMetric, prometheusLabel, prometheusName } from "./prometheus-name.ts";
+export type { Outcome } from "./outcome.ts";
+export type { PlainLabel, PlainReport, PlainSample } from "./plain-report.ts";
+export { prometheusLabel, prometheusName } from "./prometheus-name.ts";
 export type { ProtocolIntake, ProtocolOptions, SubmitOptions } from "./protocol-intake.ts";
 export type { Reason, Rejection } from "./reason.ts";
 export type { CheckedSender, RejectionDetail, RejectionEntry, Sender } from "./rejection-entry.ts";
 export { RejectionLog } from "./rejection-log.ts";
-export {
-  defaultRules,
-  type IntakeRules,
-  matchesGlob,
-  type NamePolicy,
-  type NonFinitePolicy,
-  type RangeAction,
-  type RangeRule,
-  type UnitRule,
-} from "./rules.ts";
+export { defaultRules, type IntakeRules, matchesGlob } from "./rules.ts";
+export type { SlotReport } from "./slots/slot-report.ts";
+export { SlotSuccessors } from "./slots/slot-successors.ts";
 export { storedOf } from "./stored-fragments.ts";
 export type { TimeJudge } from "./time-judge.ts";
-export type { PendingWrite } from "./write-queue.ts";

@@ -1,6 +1,14 @@
-import { decodeSamples, type Fragment, fragmentFromSamples, noInstance } from "@mon/store";
-import { compareRuns, fieldEnd, instanceValueField, type Layout, varintEnd } from "@mon/store/driver";
-import { SlotSet, slotsOf } from "@mon/store/internal";
+import { decodeSamples, type Fragment, fragmentFromSamples } from "@mon/store";
+import {
+  compareRuns,
+  fieldEnd,
+  instanceValueField,
+  type Layout,
+  noInstance,
+  SlotSet,
+  slotsOf,
+  varintEnd,
+} from "@mon/store/internal";
 import type { ReadBatch } from "./batch.ts";
 import { utf8Text } from "./characters.ts";
 import { HostNames } from "./host-names.ts";

@@ -1,5 +1,6 @@
-import { type Clock, monotonicNow } from "@mon/base";
-import type { Appender, Fragment, Kind, WriteFate } from "@mon/store";
+import { type Clock, monotonicNow } from "@mon/base/internal";
+import type { Fragment, Kind, WriteFate } from "@mon/store";
+import type { Appender } from "@mon/store/internal";
 import {
   type DictionaryStore,
   hasColumns,

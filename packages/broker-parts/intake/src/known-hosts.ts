@@ -1,4 +1,4 @@
-import { hostHash } from "@mon/store/driver";
+import { hostHash } from "@mon/store/internal";
 import { asciiText, hostIdBytesMax, isHostId } from "./characters.ts";
 import { KnownTexts } from "./known-texts.ts";
 

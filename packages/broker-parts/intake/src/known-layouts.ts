@@ -1,5 +1,5 @@
 import { decodeSamples } from "@mon/store";
-import { Layout, tag, type WordBuffer } from "@mon/store/driver";
+import { Layout, tag, type WordBuffer } from "@mon/store/internal";
 import { isKeptValueAt } from "./check-sample.ts";
 import { doubleAt } from "./double.ts";
 import { type IntakeRules, isInRange, type RangeRule, type RangeRules } from "./rules.ts";

@@ -1,4 +1,5 @@
-import type { Kind, ValueBits } from "@mon/store";
+import type { Kind } from "@mon/store";
+import type { ValueBits } from "@mon/store/internal";
 import type { FoundFaults } from "./fault.ts";
 import type { SentHeader, SentTime } from "./sent-header.ts";
 

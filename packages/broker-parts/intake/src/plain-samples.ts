@@ -1,5 +1,5 @@
-import { Kind, type ValueBits, valueBits } from "@mon/store";
-import { tag } from "@mon/store/driver";
+import { Kind } from "@mon/store";
+import { tag, type ValueBits, valueBits } from "@mon/store/internal";
 import { EncodeBuffer } from "./encode-buffer.ts";
 import type { PlainLabel, PlainSample, PlainText } from "./plain-report.ts";
 import { textSize, varintSize } from "./write-sample.ts";

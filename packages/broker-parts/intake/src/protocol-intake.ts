@@ -1,4 +1,4 @@
-import type { SeriesDictionary } from "@mon/store/driver";
+import type { SeriesDictionary } from "@mon/store/internal";
 import type { AnyReport } from "./batch.ts";
 import type { SampleTable } from "./columns/sample-table.ts";
 import type { IntakeCounters } from "./counters.ts";

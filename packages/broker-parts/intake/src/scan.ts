@@ -1,4 +1,4 @@
-import { commonPrefixLength, compareRuns, fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
+import { commonPrefixLength, compareRuns, fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/internal";
 import { isMetricName, isUtf8 } from "./characters.ts";
 import { doubleAt, isFiniteAt, isZeroAt } from "./double.ts";
 import { labelNameAction, metricNameAction } from "./name-rules.ts";

@@ -1,4 +1,4 @@
-import { tag } from "@mon/store/driver";
+import { tag } from "@mon/store/internal";
 import { isReportField } from "./mistyped-field.ts";
 import { WireReader } from "./wire-reader.ts";
 

@@ -1,4 +1,4 @@
-import { compareRuns, tag } from "@mon/store/driver";
+import { compareRuns, tag } from "@mon/store/internal";
 import { isLabelField, isSampleField } from "./mistyped-field.ts";
 import { WireReader } from "./wire-reader.ts";
 

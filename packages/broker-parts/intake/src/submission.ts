@@ -1,4 +1,5 @@
-import { type Durability, decodeSamples, type ValueConflict, type WriteFate } from "@mon/store";
+import { type Durability, decodeSamples, type WriteFate } from "@mon/store";
+import type { ValueConflict } from "@mon/store/internal";
 import { rowCountOf } from "@mon/store/internal";
 import type { ReadBatch } from "./batch.ts";
 import type { LimitedSeriesLog } from "./limited-series.ts";

@@ -1,4 +1,4 @@
-import { tag } from "@mon/store/driver";
+import { tag } from "@mon/store/internal";
 import { isZeroAt } from "./double.ts";
 import type { EncodeBuffer } from "./encode-buffer.ts";
 import type { SentLabel, SentSample } from "./sent-sample.ts";

@@ -1,6 +1,6 @@
 import { decodeSamples } from "@mon/store";
 import { describe, expect, it } from "vitest";
-import { BatchReader } from "../src/index.ts";
+import { BatchReader } from "../src/batch.ts";
 import { resolveRules } from "../src/rules.ts";
 import { encodeReport } from "./support/reports.ts";
 

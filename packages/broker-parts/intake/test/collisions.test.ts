@@ -1,7 +1,9 @@
-import { type Fragment, fragmentFromSamples, Kind, MemoryStore, ruleHostPrefix } from "@mon/store";
+import { type Fragment, fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
+import { ruleHostPrefix } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { Collisions, Intake } from "../src/index.ts";
+import { Collisions } from "../src/collisions.ts";
+import { Intake } from "../src/intake.ts";
 
 const errors = (hostId: string, timestampMs: number, value: number, labels = {}): Fragment =>
   fragmentFromSamples(hostId, timestampMs, [{ name: "errors", labels, value }]);

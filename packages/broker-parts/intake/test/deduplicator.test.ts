@@ -3,7 +3,7 @@ import type { Fragment, WriteFate } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Deduplicator } from "../src/deduplicator.ts";
-import type { Outcome } from "../src/index.ts";
+import type { Outcome } from "../src/outcome.ts";
 import { Submission } from "../src/submission.ts";
 import { check } from "./support/check.ts";
 import { stored } from "./support/gated-store.ts";

@@ -1,7 +1,9 @@
-import { decodeSamples, type Fragment, noInstance } from "@mon/store";
+import { decodeSamples, type Fragment } from "@mon/store";
+import { noInstance } from "@mon/store/internal";
 import { expect, it, vi } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { Intake, type Outcome } from "../src/index.ts";
+import { Intake } from "../src/intake.ts";
+import type { Outcome } from "../src/outcome.ts";
 import { stored } from "./support/gated-store.ts";
 
 function setUp() {

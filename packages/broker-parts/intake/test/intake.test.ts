@@ -3,14 +3,11 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { settle, VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import {
-  Batcher,
-  ByteBudget,
-  createCounters,
-  defaultBatcherOptions,
-  Intake,
-  type Outcome,
-} from "../src/index.ts";
+import { Batcher, defaultBatcherOptions } from "../src/batcher.ts";
+import { ByteBudget } from "../src/byte-budget.ts";
+import { createCounters } from "../src/counters.ts";
+import { Intake } from "../src/intake.ts";
+import type { Outcome } from "../src/outcome.ts";
 import { GatedStore, stored } from "./support/gated-store.ts";
 import { encodeReport } from "./support/reports.ts";
 

@@ -1,10 +1,10 @@
-import { decodeSamples, encodeSamples } from "@mon/store";
-import { type Layout, murmur3 } from "@mon/store/driver";
+import { decodeSamples } from "@mon/store";
+import { encodeSamples, type Layout, murmur3 } from "@mon/store/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
-import { BatchReader, defaultRules, type ReadBatch } from "../src/index.ts";
-import { resolveRules } from "../src/rules.ts";
+import { BatchReader, type ReadBatch } from "../src/batch.ts";
+import { defaultRules, resolveRules } from "../src/rules.ts";
 import { mutate, mutations } from "./support/mutations.ts";
 import {
   arbitraryProgram,

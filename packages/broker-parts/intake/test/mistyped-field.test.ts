@@ -1,6 +1,8 @@
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { describe, expect, it } from "vitest";
-import { BatchReader, defaultRules, type Rejection } from "../src/index.ts";
+import { BatchReader } from "../src/batch.ts";
+import type { Rejection } from "../src/reason.ts";
+import { defaultRules } from "../src/rules.ts";
 import { encodeReport } from "./support/reports.ts";
 
 const now = 1_767_225_600_000;

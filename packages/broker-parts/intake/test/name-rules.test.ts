@@ -1,7 +1,10 @@
 import { decodeSamples, Kind, seriesKey } from "@mon/store";
 import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { BatchReader, defaultRules, Intake, type IntakeRules, type PlainSample } from "../src/index.ts";
+import { BatchReader } from "../src/batch.ts";
+import { Intake } from "../src/intake.ts";
+import type { PlainSample } from "../src/plain-report.ts";
+import { defaultRules, type IntakeRules } from "../src/rules.ts";
 import { GatedStore } from "./support/gated-store.ts";
 
 const nowMs = 1_800_000_000_000;

@@ -2,7 +2,10 @@ import { decodeSamples, type Fragment, Kind } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { type Fault, Intake, type IntakeRules, type PlainReport } from "../src/index.ts";
+import type { Fault } from "../src/fault.ts";
+import { Intake } from "../src/intake.ts";
+import type { PlainReport } from "../src/plain-report.ts";
+import type { IntakeRules } from "../src/rules.ts";
 import { stored } from "./support/gated-store.ts";
 import { arbitraryPlainReport, encodePlain } from "./support/reports.ts";
 

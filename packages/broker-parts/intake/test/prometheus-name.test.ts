@@ -1,6 +1,8 @@
 import { decodeSamples, Kind } from "@mon/store";
 import { describe, expect, it } from "vitest";
-import { BatchReader, prometheusLabel, prometheusName, type UnitRule } from "../src/index.ts";
+import { BatchReader } from "../src/batch.ts";
+import { prometheusLabel, prometheusName } from "../src/prometheus-name.ts";
+import type { UnitRule } from "../src/rules.ts";
 import { resolveRules } from "../src/rules.ts";
 import { encodeReport, type TestSample } from "./support/reports.ts";
 

@@ -1,7 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { Batcher, defaultBatcherOptions, Intake, type RangeRule } from "../src/index.ts";
+import { Batcher, defaultBatcherOptions } from "../src/batcher.ts";
+import { Intake } from "../src/intake.ts";
+import type { RangeRule } from "../src/rules.ts";
 import { RangeRules, resolveRules } from "../src/rules.ts";
 import { check } from "./support/check.ts";
 import { GatedStore } from "./support/gated-store.ts";

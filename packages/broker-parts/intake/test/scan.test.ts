@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { ReportSchema } from "@mon/proto";
-import { decodeSamples, encodeSamples, type Sample, seriesKey } from "@mon/store";
-import { compareSeries } from "@mon/store/driver";
+import { decodeSamples, type Sample, seriesKey } from "@mon/store";
+import { compareSeries, encodeSamples } from "@mon/store/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";

@@ -1,11 +1,12 @@
 import { decodeSamples, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
-import { Catalogue, SeriesDictionary } from "@mon/store/driver";
-import { slotsOf } from "@mon/store/internal";
+import { Catalogue, SeriesDictionary, slotsOf } from "@mon/store/internal";
 import fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
+import { BatchReader } from "../src/batch.ts";
+import { Collisions } from "../src/collisions.ts";
 import { repeatKeyOf } from "../src/deduplicator.ts";
-import { BatchReader, Collisions, Intake } from "../src/index.ts";
+import { Intake } from "../src/intake.ts";
 import { resolveRules } from "../src/rules.ts";
 import { HostDictionaries } from "../src/slots/host-dictionaries.ts";
 import { SlotOrder } from "../src/slots/slot-order.ts";

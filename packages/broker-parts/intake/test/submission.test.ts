@@ -1,8 +1,11 @@
 import { fragmentFromSamples, type WriteFate } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { BatchReader, defaultRules, type Outcome, type Rejection } from "../src/index.ts";
+import { BatchReader } from "../src/batch.ts";
+import type { Outcome } from "../src/outcome.ts";
 import { durabilityOrder } from "../src/outcome.ts";
+import type { Rejection } from "../src/reason.ts";
+import { defaultRules } from "../src/rules.ts";
 import { Submission } from "../src/submission.ts";
 import { check } from "./support/check.ts";
 import { encodeReport } from "./support/reports.ts";

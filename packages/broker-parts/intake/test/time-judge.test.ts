@@ -1,7 +1,8 @@
 import { MemoryStore } from "@mon/store";
 import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { Intake, type TimeJudge } from "../src/index.ts";
+import { Intake } from "../src/intake.ts";
+import type { TimeJudge } from "../src/time-judge.ts";
 import { encodeReport } from "./support/reports.ts";
 
 const day = 86_400_000;

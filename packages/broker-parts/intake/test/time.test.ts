@@ -2,7 +2,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type Report, ReportSchema } from "@mon/proto";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { BatchReader } from "../src/index.ts";
+import { BatchReader } from "../src/batch.ts";
 import { type IntakeRules, resolveRules } from "../src/rules.ts";
 import { readTimestamp } from "../src/timestamp.ts";
 import { check } from "./support/check.ts";

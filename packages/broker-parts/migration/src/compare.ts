@@ -1,11 +1,5 @@
-import {
-  type ColumnSlice,
-  compareBits,
-  FoldedSum,
-  type HostReader,
-  type SeriesColumn,
-  seriesKey,
-} from "@mon/store";
+import { type ColumnSlice, FoldedSum, type SeriesColumn, seriesKey } from "@mon/store";
+import { compareBits, type HostReader } from "@mon/store/internal";
 
 /** What a comparison found. */
 export interface Comparison {

@@ -10,11 +10,4 @@ export class MigrationError extends Error {
     super(message, options);
     this.code = code;
   }
-
-  /** Matches by code, so that `instanceof` also works when npm has installed two versions of this package. */
-  static override [Symbol.hasInstance](error: unknown): boolean {
-    return this === MigrationError
-      ? error instanceof Error && "code" in error && String(error.code).startsWith("MIGRATION_")
-      : super[Symbol.hasInstance](error);
-  }
 }

@@ -1,4 +1,4 @@
-import type { CompleteStore } from "@mon/store";
+import type { CompleteStore } from "@mon/store/internal";
 
 /** A reference-counted store. Once retired, it is closed when its last user has finished. */
 export class HeldStore {

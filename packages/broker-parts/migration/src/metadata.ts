@@ -1,4 +1,5 @@
-import type { HostEntry, HostLister, MetadataAppender } from "@mon/store";
+import type { HostEntry } from "@mon/store";
+import type { HostLister, MetadataAppender } from "@mon/store/internal";
 import type { SwitchableStore } from "./switchable-store.ts";
 
 /** Hosts asked for at a time. */

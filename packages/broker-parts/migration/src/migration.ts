@@ -1,5 +1,6 @@
-import { Backoff, type Clock, monotonicNow, sleep, TokenBucket } from "@mon/base";
-import { blockMs, type CompleteStore, type Fragment, type Partition, StoreError } from "@mon/store";
+import { Backoff, type Clock, monotonicNow, sleep, TokenBucket } from "@mon/base/internal";
+import { blockMs, type Fragment, type Partition, StoreError } from "@mon/store";
+import type { CompleteStore } from "@mon/store/internal";
 import { compare } from "./compare.ts";
 import { MigrationError } from "./errors.ts";
 import { copyMetadata } from "./metadata.ts";

@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 
 /** Settles as `done` does, or rejects with the signal's reason when it aborts before, without waiting for `done`. */
 export function unlessAborted<T>(done: Promise<T>, signal: AbortSignal): Promise<T> {

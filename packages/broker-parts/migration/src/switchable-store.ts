@@ -1,16 +1,12 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
+import type { Deletion, Durability, Fragment, Partition, WriteFate } from "@mon/store";
 import type {
   CompleteStore,
-  Deletion,
-  Durability,
-  Fragment,
   ImportReceipt,
-  Partition,
   StoreLimits,
   VerifyOptions,
   VerifyResult,
-  WriteFate,
-} from "@mon/store";
+} from "@mon/store/internal";
 import { ForwardingStore, hasColumns, rowsOf, writeFragments } from "@mon/store/internal";
 import { MigrationError } from "./errors.ts";
 import { HeldStore } from "./held-store.ts";

@@ -1,4 +1,5 @@
-import type { Partition, PartitionLister } from "@mon/store";
+import type { Partition } from "@mon/store";
+import type { PartitionLister } from "@mon/store/internal";
 import type { MigrationOrder, MigrationRecord } from "./record.ts";
 
 /** A time window, and the number of partitions that start in it. */

@@ -1,4 +1,5 @@
-import { type Appender, blockStart, type Fragment, type MetadataAppender, type WriteFate } from "@mon/store";
+import { blockStart, type Fragment, type WriteFate } from "@mon/store";
+import type { Appender, MetadataAppender } from "@mon/store/internal";
 import { copyColumns, payloadBytesOf, writeFragments } from "@mon/store/internal";
 import { PartitionSet } from "./partition-set.ts";
 

@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import {
   blockMs,
   blockStart,
@@ -6,11 +6,13 @@ import {
   fragmentFromSamples,
   Kind,
   MemoryStore,
-  type CompleteStore,
   StoreError,
 } from "@mon/store";
+import type { CompleteStore } from "@mon/store/internal";
 import { expect, it } from "vitest";
-import { Migration, type MigrationRecord, SwitchableStore } from "../src/index.ts";
+import { Migration } from "../src/migration.ts";
+import type { MigrationRecord } from "../src/record.ts";
+import { SwitchableStore } from "../src/switchable-store.ts";
 
 const retentionMs = 7 * 86_400_000;
 const clock: Clock = {

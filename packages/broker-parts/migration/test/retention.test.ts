@@ -1,7 +1,8 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
-import { Migration, SwitchableStore } from "../src/index.ts";
+import { Migration } from "../src/migration.ts";
+import { SwitchableStore } from "../src/switchable-store.ts";
 
 const dayMs = 86_400_000;
 const nowMs = 1_700_000_000_000;

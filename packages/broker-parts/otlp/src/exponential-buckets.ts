@@ -7,7 +7,7 @@
 import type {
   ExponentialHistogramDataPoint_Buckets as Buckets,
   ExponentialHistogramDataPoint,
-} from "@mon/proto/otlp";
+} from "@mon/proto/internal";
 import { type Bucket, boundText } from "./buckets.ts";
 
 /** The values between which a histogram has buckets; 0 < min < max. */

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import type { HistogramRejection, MetricMetadata, Rejection } from "@mon/intake";
-import { type ExportMetricsServiceResponse, ExportMetricsServiceResponseSchema } from "@mon/proto/otlp";
+import { type ExportMetricsServiceResponse, ExportMetricsServiceResponseSchema } from "@mon/proto/internal";
 import type { HostReport } from "./parts.ts";
 import type { TranslatedPoint } from "./translated-point.ts";
 

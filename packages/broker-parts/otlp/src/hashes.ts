@@ -1,4 +1,4 @@
-import type { KeyValue } from "@mon/proto/otlp";
+import type { KeyValue } from "@mon/proto/internal";
 import type { Sample } from "@mon/store";
 import { mixFirst } from "@mon/store/internal";
 

@@ -1,8 +1,7 @@
 /**
  * Receives metrics in OTLP, OpenTelemetry's protocol, over gRPC and HTTP, and submits them to an intake.
- *
- * @packageDocumentation
  */
+
 export { classicHistogramBounds } from "./exponential-buckets.ts";
 export { createMetricsRoute } from "./metrics-route.ts";
 export { createMetricsService, MetricsExport } from "./metrics-service.ts";

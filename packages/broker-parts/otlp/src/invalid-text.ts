@@ -6,7 +6,7 @@ import { isUtf8 } from "node:buffer";
 import { type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { checkBinary, MessageError } from "@mon/proto/check";
-import { ExportMetricsServiceRequestSchema } from "@mon/proto/otlp";
+import { ExportMetricsServiceRequestSchema } from "@mon/proto/internal";
 
 /** Replaces each invalid sequence. Unicode reserves it for use within a program, whereas senders do send U+FFFD. */
 const mark = "\ufdd0";

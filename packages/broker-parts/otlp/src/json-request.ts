@@ -1,6 +1,9 @@
 import { fromJson, type JsonObject, type JsonValue } from "@bufbuild/protobuf";
-import { JsonReader } from "@mon/proto/check";
-import { type ExportMetricsServiceRequest, ExportMetricsServiceRequestSchema } from "@mon/proto/otlp";
+import {
+  type ExportMetricsServiceRequest,
+  ExportMetricsServiceRequestSchema,
+  JsonReader,
+} from "@mon/proto/internal";
 import { markedJson } from "./invalid-text.ts";
 import { numbersPerElement } from "./request-limits.ts";
 

@@ -1,5 +1,5 @@
 import { prometheusLabel } from "@mon/intake";
-import type { AnyValue, KeyValue } from "@mon/proto/otlp";
+import type { AnyValue, KeyValue } from "@mon/proto/internal";
 import type { Label } from "@mon/store";
 import { isInvalidText, readableText } from "./invalid-text.ts";
 

@@ -14,9 +14,16 @@ import {
   ExportMetricsServiceRequestSchema,
   ExportMetricsServiceResponseSchema,
   StatusSchema,
-} from "@mon/proto/otlp";
-import { bodyTooLarge, Reservation, type Route, readBody, stopping } from "@mon/rpc";
-import { decompressedBody, isBodyEncoding } from "@mon/rpc/internal";
+} from "@mon/proto/internal";
+import {
+  bodyTooLarge,
+  decompressedBody,
+  isBodyEncoding,
+  Reservation,
+  type Route,
+  readBody,
+  stopping,
+} from "@mon/rpc";
 import { checkedExport } from "./invalid-text.ts";
 import { requestFromJson } from "./json-request.ts";
 import type { MetricsExport } from "./metrics-service.ts";

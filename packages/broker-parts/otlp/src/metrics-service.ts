@@ -11,7 +11,7 @@ import type {
   ExportMetricsServiceRequest,
   ExportMetricsServiceResponse,
   MetricsService,
-} from "@mon/proto/otlp";
+} from "@mon/proto/internal";
 import { type Caller, connectionKey, stopping } from "@mon/rpc";
 import type { ClusterWriters } from "./cluster-writers.ts";
 import { DeltaMerger } from "./deltas.ts";

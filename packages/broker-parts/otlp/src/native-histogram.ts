@@ -2,7 +2,7 @@ import { type Histogram, ResetHint } from "@mon/promql/histograms";
 import type {
   ExponentialHistogramDataPoint_Buckets as Buckets,
   ExponentialHistogramDataPoint,
-} from "@mon/proto/otlp";
+} from "@mon/proto/internal";
 
 /** The width that Prometheus gives the zero bucket of a point without a threshold. */
 const defaultZeroThreshold = 1e-128;

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import type { HostNames } from "@mon/intake";
-import type { KeyValue } from "@mon/proto/otlp";
-import { noInstance } from "@mon/store";
+import type { KeyValue } from "@mon/proto/internal";
+import { noInstance } from "@mon/store/internal";
 import { hashOfText } from "./hashes.ts";
 import { invalidKeyOf, labelsOf, setOwnLabel, sortedLabels, textOf } from "./labels.ts";
 

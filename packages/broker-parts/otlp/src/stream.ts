@@ -1,5 +1,5 @@
-import type { KeyValue, Metric, NumberDataPoint, ScopeMetrics } from "@mon/proto/otlp";
-import { AggregationTemporality } from "@mon/proto/otlp";
+import type { KeyValue, Metric, NumberDataPoint, ScopeMetrics } from "@mon/proto/internal";
+import { AggregationTemporality } from "@mon/proto/internal";
 import { hashOfText } from "./hashes.ts";
 import { invalidKeyOf, labelsOf, setOwnLabel, textOf } from "./labels.ts";
 import type { Resource } from "./resource.ts";

@@ -1,4 +1,4 @@
-import { AggregationTemporality, type Metric, type ResourceMetrics } from "@mon/proto/otlp";
+import { AggregationTemporality, type Metric, type ResourceMetrics } from "@mon/proto/internal";
 import { mixFirst, mixSecond } from "@mon/store/internal";
 import type { ClusterWriters } from "./cluster-writers.ts";
 import { hashOfText, wideHash } from "./hashes.ts";

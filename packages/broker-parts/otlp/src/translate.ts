@@ -1,5 +1,5 @@
 import { type MetricMetadata, type MetricType, matchesGlob, prometheusName } from "@mon/intake";
-import { observationsProblem } from "@mon/promql/internal-parts";
+import { observationsProblem } from "@mon/promql/internal";
 import type {
   ExponentialHistogramDataPoint,
   ExportMetricsServiceRequest,
@@ -8,8 +8,9 @@ import type {
   NumberDataPoint,
   ResourceMetrics,
   SummaryDataPoint,
-} from "@mon/proto/otlp";
-import { Kind, type Label, type Sample, type ValueBits } from "@mon/store";
+} from "@mon/proto/internal";
+import { Kind, type Label, type Sample } from "@mon/store";
+import type { ValueBits } from "@mon/store/internal";
 import { type Bucket, explicitBuckets } from "./buckets.ts";
 import { defaultRange, ExponentialLayout, type ValueRange } from "./exponential-buckets.ts";
 import { isInvalidText, readableText } from "./invalid-text.ts";

@@ -1,14 +1,7 @@
 import { setTimeout as delay, setImmediate } from "node:timers/promises";
 import type { Client, ConnectRouter } from "@connectrpc/connect";
-import { OtlpPeerService } from "@mon/proto";
-import {
-  callPeers,
-  type MemberGate,
-  type PeerCluster,
-  type Peers,
-  peersOf,
-  servePeers,
-} from "@mon/rpc/internal";
+import { OtlpPeerService } from "@mon/proto/internal";
+import { callPeers, type MemberGate, type PeerCluster, type Peers, peersOf, servePeers } from "@mon/rpc";
 import { ClusterWriters } from "./cluster-writers.ts";
 
 const timeoutMs = 2_000;

@@ -1,5 +1,5 @@
 import { Labels, queryInstant, type SeriesSource } from "@mon/promql";
-import { AggregationTemporality } from "@mon/proto/otlp";
+import { AggregationTemporality } from "@mon/proto/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { type MetricInit, nowMs, requestOf, timeUnixNano, translated } from "./support/requests.ts";

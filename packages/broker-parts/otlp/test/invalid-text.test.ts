@@ -1,5 +1,5 @@
 import { fromBinary, toBinary, toJsonString } from "@bufbuild/protobuf";
-import { ExportMetricsServiceRequestSchema as schema } from "@mon/proto/otlp";
+import { ExportMetricsServiceRequestSchema as schema } from "@mon/proto/internal";
 import { expect, it } from "vitest";
 import { checkedExport } from "../src/invalid-text.ts";
 import { requestFromJson } from "../src/json-request.ts";

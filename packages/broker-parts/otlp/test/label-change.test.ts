@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { Intake } from "@mon/intake";
-import { AggregationTemporality, ExportMetricsServiceRequestSchema } from "@mon/proto/otlp";
+import { AggregationTemporality, ExportMetricsServiceRequestSchema } from "@mon/proto/internal";
 import { MemoryStore, seriesKey } from "@mon/store";
 import { expect, it } from "vitest";
 import { MetricsExport, type OtlpSettings } from "../src/metrics-service.ts";

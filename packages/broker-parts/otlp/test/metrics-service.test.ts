@@ -1,5 +1,5 @@
 import { Intake, type MetricMetadata } from "@mon/intake";
-import type { ExportMetricsServiceRequest } from "@mon/proto/otlp";
+import type { ExportMetricsServiceRequest } from "@mon/proto/internal";
 import { MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
 import { MetricsExport } from "../src/metrics-service.ts";

@@ -4,7 +4,7 @@ import {
   AggregationTemporality,
   type ExportMetricsServiceRequest,
   ExportMetricsServiceRequestSchema as schema,
-} from "@mon/proto/otlp";
+} from "@mon/proto/internal";
 import { MemoryStore } from "@mon/store";
 import { describe, expect, it } from "vitest";
 import { MetricsExport, type OtlpSettings } from "../src/metrics-service.ts";

@@ -1,5 +1,5 @@
 import { ResetHint } from "@mon/promql/histograms";
-import { AggregationTemporality } from "@mon/proto/otlp";
+import { AggregationTemporality } from "@mon/proto/internal";
 import { Kind } from "@mon/store";
 import { expect, it } from "vitest";
 import {

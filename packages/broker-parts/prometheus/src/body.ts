@@ -1,10 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { isZstd } from "@mon/base/internal";
-import { decompress, decompressedSize } from "@mon/base/snappy";
+import { decompress, decompressedSize } from "@mon/base/internal";
+import { isZstd } from "@mon/base/node";
 import type { ByteBudget } from "@mon/intake";
-import { isOutOfRoom, Reservation, readBody } from "@mon/rpc";
-import { decompressedBody } from "@mon/rpc/internal";
+import { decompressedBody, isOutOfRoom, Reservation, readBody } from "@mon/rpc";
 import { buffers } from "./buffers.ts";
 import { Refusal } from "./refusal.ts";
 

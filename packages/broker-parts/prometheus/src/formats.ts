@@ -6,7 +6,6 @@
 export { readJsonLines } from "./formats/json-lines.ts";
 export { LineSplitter } from "./formats/line-splitter.ts";
 export {
-  type RemoteReadQuery,
   readChunkedResponse,
   readSampledResponse,
   remoteReadBody,
@@ -15,13 +14,11 @@ export { retentionAdvice } from "./formats/retention-advice.ts";
 export {
   bitsOf,
   epochMilliseconds,
-  type FamilyMetadata,
   isHostId,
   type LabelPair,
   MalformedInput,
   metricNameOf,
   parseNanBits,
-  type SeriesOrigin,
   type SeriesSamples,
   staleMarkerBits,
 } from "./formats/series-samples.ts";

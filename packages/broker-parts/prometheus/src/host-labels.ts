@@ -1,6 +1,6 @@
-import { Memory } from "@mon/base";
+import { Memory } from "@mon/base/internal";
 import { hostLabelNames } from "@mon/intake";
-import { isSameBytes } from "@mon/store/driver";
+import { isSameBytes } from "@mon/store/internal";
 
 const views = hostLabelNames.map(viewOf);
 /** The rank of each host label, indexed by the length of its name, or −1. No two host labels have the same length. */

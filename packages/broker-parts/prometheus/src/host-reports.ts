@@ -1,5 +1,5 @@
-import { copyBytes, Memory } from "@mon/base";
-import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
+import { copyBytes, Memory } from "@mon/base/internal";
+import { fieldEnd, tag, varintEnd } from "@mon/store/internal";
 import { buffers } from "./buffers.ts";
 import { putVarint } from "./proto-writer.ts";
 import type { SentSeries } from "./sent-series.ts";

@@ -1,6 +1,6 @@
-import { Memory } from "@mon/base";
+import { Memory } from "@mon/base/internal";
 import type { SampleTable } from "@mon/intake";
-import { areSameTimestamps, columnRowsMin, tableSeriesBytesMax, timestampsKey } from "@mon/intake/internal";
+import { areSameTimestamps, columnRowsMin, tableSeriesBytesMax, timestampsKey } from "@mon/intake";
 import { buffers } from "./buffers.ts";
 import type { ProtoReader } from "./proto-reader.ts";
 import { SentSample } from "./sent-sample.ts";

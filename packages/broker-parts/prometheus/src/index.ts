@@ -1,11 +1,18 @@
 /**
  * Prometheus's protocols, mapped to intake and queries: remote write, remote read, and the import of history.
- *
- * @packageDocumentation
  */
-export { type CountSamplesDeps, createCountSamples } from "./import/count-samples.ts";
-export { createImportRoutes, type ImportRoutesDeps } from "./import/import-routes.ts";
-export { createImportService, type ImportServiceDeps } from "./import/import-service.ts";
-export { Importer, type ImporterDeps } from "./import/importer.ts";
+
+export { isExportedHistogram, parseExportedHistogram } from "./formats/exported-histogram.ts";
+export { isSampleLine, readExposition } from "./formats/exposition.ts";
+export { SampleGatherer, type SampleValue, type SeriesIdentity } from "./formats/sample-gatherer.ts";
+export { sampleCountOf } from "./formats/series-samples.ts";
+export { atLine, type TextLine, textLines } from "./formats/text-lines.ts";
+export { HaNode } from "./ha/ha-node.ts";
+export { isSendersOwn } from "./ha/replica-labels.ts";
+export { encodeHistogram } from "./histograms/message.ts";
+export { createCountSamples } from "./import/count-samples.ts";
+export { createImportRoutes } from "./import/import-routes.ts";
+export { createImportService } from "./import/import-service.ts";
+export { Importer } from "./import/importer.ts";
 export { createRemoteRead } from "./remote-read.ts";
 export { createRemoteWrite } from "./remote-write.ts";

@@ -1,5 +1,5 @@
-import { Memory } from "@mon/base";
-import { isSameBytes, type SeriesDictionary, tag } from "@mon/store/driver";
+import { Memory } from "@mon/base/internal";
+import { isSameBytes, type SeriesDictionary, tag } from "@mon/store/internal";
 
 /** The tag of a label in a series of remote write 1.0. */
 const labelTag = 0x0a;

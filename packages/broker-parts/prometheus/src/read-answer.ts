@@ -1,8 +1,8 @@
-import { nextQueryTurn } from "@mon/base/internal";
-import { crc32c } from "@mon/leveldb-check";
+import { nextQueryTurn } from "@mon/base/node";
+import { crc32c } from "@mon/leveldb-check/internal";
 import type { Labels, SeriesSamples, SeriesSource } from "@mon/promql";
 import { histogramSamples } from "@mon/promql/histograms";
-import { valueCountOf } from "@mon/promql/internal-parts";
+import { valueCountOf } from "@mon/promql/internal";
 import snappy from "snappyjs";
 import { encodeHistogram } from "./histograms/message.ts";
 import { block, number, putVarint, varintSize } from "./proto-writer.ts";

@@ -1,7 +1,6 @@
-import { copyBytes, Memory } from "@mon/base";
+import { copyBytes, Memory } from "@mon/base/internal";
 import type { HostNames } from "@mon/intake";
-import { noInstance } from "@mon/store";
-import { isSameBytes, tag } from "@mon/store/driver";
+import { isSameBytes, noInstance, tag } from "@mon/store/internal";
 import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import type { Span } from "./sent-metadata.ts";

@@ -1,5 +1,5 @@
-import { SlotSuccessors } from "@mon/intake/internal";
-import type { SeriesDictionary } from "@mon/store/driver";
+import { SlotSuccessors } from "@mon/intake";
+import type { SeriesDictionary } from "@mon/store/internal";
 
 const successors = new SlotSuccessors();
 const orders = new WeakMap<SeriesDictionary, SeriesOrder>();

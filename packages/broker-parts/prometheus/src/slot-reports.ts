@@ -1,8 +1,12 @@
-import { Memory } from "@mon/base";
-import type { ProtocolIntake } from "@mon/intake";
-import type { SlotReport } from "@mon/intake/internal";
-import { fieldEnd, type SampleSlots, type SeriesDictionary, varintEnd } from "@mon/store/driver";
-import { allocateSlots } from "@mon/store/internal";
+import { Memory } from "@mon/base/internal";
+import type { ProtocolIntake, SlotReport } from "@mon/intake";
+import {
+  allocateSlots,
+  fieldEnd,
+  type SampleSlots,
+  type SeriesDictionary,
+  varintEnd,
+} from "@mon/store/internal";
 import { matchSeries } from "./match-series.ts";
 import { SentSample } from "./sent-sample.ts";
 import type { SentSeries } from "./sent-series.ts";

@@ -1,6 +1,6 @@
-import { Memory } from "@mon/base";
+import { Memory } from "@mon/base/internal";
 import type { HostNames, MetricMetadata, ProtocolIntake } from "@mon/intake";
-import { partsOf, type TablePart } from "@mon/intake/internal";
+import { partsOf, type TablePart } from "@mon/intake";
 import { readHistogram } from "./histograms/message.ts";
 import type { HistogramPart, SentHistograms } from "./histograms/sent-histograms.ts";
 import { HostReports, type WritePart } from "./host-reports.ts";

@@ -5,8 +5,8 @@ import {
   type IntakeDeps,
   type IntakeRules,
   type Outcome,
+  partsOf,
 } from "@mon/intake";
-import { partsOf } from "@mon/intake/internal";
 import { blockMs, blockStart, type Fragment, MemoryStore, seriesKey } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-import { pairsAmong, type ReplicaWrite, Sightings } from "@mon/cluster/internal-ha";
+import { pairsAmong, type ReplicaWrite, Sightings } from "@mon/cluster";
 import { HostNames } from "@mon/intake";
 import { describe, expect, it } from "vitest";
 import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/harness/encode-write.ts";

@@ -2,7 +2,7 @@ import { Readable } from "node:stream";
 import { HostNames } from "@mon/intake";
 import { Labels, type SeriesSamples } from "@mon/promql";
 import { type Histogram, type HistogramSample, histogramRuns, ResetHint } from "@mon/promql/histograms";
-import { histogramToJson } from "@mon/promql/internal-parts";
+import { histogramToJson } from "@mon/promql/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";

@@ -1,5 +1,5 @@
 import { Readable } from "node:stream";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { expect, it } from "vitest";
 import { readExposition } from "../src/formats/exposition.ts";
 import { readSampledResponse } from "../src/formats/remote-read-client.ts";

@@ -1,7 +1,6 @@
 import { HostNames } from "@mon/intake";
-import { fragmentFromSamples, noInstance } from "@mon/store";
-import { fieldEnd, SeriesDictionary } from "@mon/store/driver";
-import { encodeSlots } from "@mon/store/internal";
+import { fragmentFromSamples } from "@mon/store";
+import { encodeSlots, fieldEnd, noInstance, SeriesDictionary } from "@mon/store/internal";
 import fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
 import {

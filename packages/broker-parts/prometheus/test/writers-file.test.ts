@@ -1,6 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { SeriesWriters } from "@mon/cluster/internal-ha";
+import { SeriesWriters } from "@mon/cluster";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { loadWriters } from "../src/ha/writers-file.ts";

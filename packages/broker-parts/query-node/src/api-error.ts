@@ -29,13 +29,6 @@ export class ApiError extends Error {
     this.type = type;
   }
 
-  /** Matches by name and type, so that `instanceof` also works when npm has installed two versions of this package. */
-  static override [Symbol.hasInstance](error: unknown): boolean {
-    return this === ApiError
-      ? error instanceof Error && error.name === "ApiError" && "type" in error
-      : super[Symbol.hasInstance](error);
-  }
-
   get status(): number {
     return statuses[this.type];
   }

@@ -1,5 +1,5 @@
 import { Labels, type SeriesSamples, type SeriesSource } from "@mon/promql";
-import { expandIntervals, maskIntervals } from "@mon/promql/internal-intervals";
+import { expandIntervals, maskIntervals } from "@mon/promql/internal";
 import { expect, it } from "vitest";
 import { evaluateChart } from "../src/charts/evaluate-chart.ts";
 

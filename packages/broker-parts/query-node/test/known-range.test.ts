@@ -1,5 +1,5 @@
-import { hostLabels, type QueryRange, queryRange, type SeriesSource } from "@mon/promql";
-import { joinParts } from "@mon/promql/internal-parts";
+import { type QueryRange, queryRange, type SeriesSource } from "@mon/promql";
+import { hostLabels, joinParts } from "@mon/promql/internal";
 import { fragmentFromSamples, Kind, MemoryStore, selectSamples } from "@mon/store";
 import fc from "fast-check";
 import { Registry } from "prom-client";

@@ -1,14 +1,8 @@
-import { hostLabels, Labels, queryInstant, queryRange, type SeriesSamples } from "@mon/promql";
+import { Labels, queryInstant, queryRange, type SeriesSamples } from "@mon/promql";
+import { hostLabels } from "@mon/promql/internal";
 import { type QueryView, StoreSource } from "@mon/query";
-import {
-  fragmentFromSamples,
-  type HostRuns,
-  hourlyRuleHostId,
-  Kind,
-  MemoryStore,
-  noInstance,
-  ruleHostPrefix,
-} from "@mon/store";
+import { fragmentFromSamples, type HostRuns, Kind, MemoryStore } from "@mon/store";
+import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store/internal";
 import fc from "fast-check";
 import { assert, beforeAll, describe, expect, it, vi } from "vitest";
 import { HostSeriesSource } from "../src/series/host-series-source.ts";

@@ -1,4 +1,4 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { dispatcherOf } from "../src/queries/evaluate-task.ts";

@@ -1,5 +1,6 @@
-import { formatNumber, Labels, type QueryValue, type SeriesValues } from "@mon/promql";
+import { Labels, type SeriesValues } from "@mon/promql";
 import { histogramRuns } from "@mon/promql/histograms";
+import { formatNumber, type QueryValue } from "@mon/promql/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { histogramOf } from "../../../../tools/harness/histograms.ts";

@@ -1,5 +1,6 @@
 import { StoreSource } from "@mon/query";
-import { fragmentFromSamples, hourlyRuleHostId, MemoryStore, ruleHostPrefix } from "@mon/store";
+import { fragmentFromSamples, MemoryStore } from "@mon/store";
+import { hourlyRuleHostId, ruleHostPrefix } from "@mon/store/internal";
 import { beforeEach, expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { openRuleSeries } from "../src/series/stored-series.ts";

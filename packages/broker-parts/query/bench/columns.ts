@@ -1,4 +1,5 @@
-import { type ColumnSlice, type HostSeries, type Querier, selectByHost } from "@mon/store";
+import type { ColumnSlice, HostSeries } from "@mon/store";
+import { type Querier, selectByHost } from "@mon/store/internal";
 
 const hourMs = 3_600_000;
 

@@ -1,7 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { parseArgs } from "node:util";
-import { aggregations, queryRange } from "../src/index.ts";
+import { aggregations } from "@mon/promql/internal";
+import { queryRange } from "../src/range-query.ts";
 import { createSource } from "./columns.ts";
 
 // Measures the samples per second of range queries, against a loop that only sums the same columns. The cases alternate in

@@ -23,13 +23,6 @@ export class QueryError extends Error {
     this.code = code;
     this.field = options.field;
   }
-
-  /** Matches by code, so that `instanceof` also works when npm has installed two versions of this package. */
-  static override [Symbol.hasInstance](error: unknown): boolean {
-    return this === QueryError
-      ? error instanceof Error && "code" in error && String(error.code).startsWith("QUERY_")
-      : super[Symbol.hasInstance](error);
-  }
 }
 
 /** A `QUERY_INVALID` that names the field, what it should be and the value it has. */

@@ -1,4 +1,5 @@
-import type { CompiledMatchers, HostLatest, Inventory, LatestSample, Matcher } from "@mon/store";
+import type { CompiledMatchers, HostLatest, Matcher } from "@mon/store";
+import type { Inventory, LatestSample } from "@mon/store/internal";
 import { invalidField } from "./errors.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
 import { type QueryControl, YieldBudget } from "./yield-budget.ts";
@@ -32,9 +33,9 @@ export interface LatestQueryOptions extends QueryControl {
 }
 
 /** How many hosts a request may name. */
-export const hostIdsMax = 10_000;
+const hostIdsMax = 10_000;
 /** The maximum page size, in hosts. */
-export const pageSizeMax = 10_000;
+const pageSizeMax = 10_000;
 
 /** The matcher cost (`CompiledMatchers.lastCost`) that counts as the work of one sample. */
 const costPerSample = 4;

@@ -26,7 +26,7 @@ export interface QueryLimits {
 }
 
 /** The limits that hold when none are given. */
-export const defaultQueryLimits: QueryLimits = Object.freeze({
+const defaultQueryLimits: QueryLimits = Object.freeze({
   valuesPerSeriesMax: 11_000,
   samplesMax: 50_000_000,
   seriesPerPass: 100_000,

@@ -1,4 +1,4 @@
-import { freeBuffer } from "@mon/base";
+import { freeBuffer } from "@mon/base/internal";
 
 /** V8 stores typed arrays up to this size inside its heap, so they have no separate memory to free. */
 const heapBytesMax = 64;

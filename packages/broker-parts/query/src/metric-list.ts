@@ -1,4 +1,5 @@
-import type { Inventory, MetricEntry, SeriesSelector } from "@mon/store";
+import type { MetricEntry, SeriesSelector } from "@mon/store";
+import type { Inventory } from "@mon/store/internal";
 import { checksumPart, partLabel } from "@mon/store/internal";
 import { invalidField } from "./errors.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
@@ -22,7 +23,7 @@ export interface MetricList {
 }
 
 /** How many metrics may be listed. */
-export const metricsMax = 10_000;
+const metricsMax = 10_000;
 
 /**
  * The metrics that the chosen series belong to, the first `limit` of them by name.

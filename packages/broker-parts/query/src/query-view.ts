@@ -1,16 +1,15 @@
+import type { HostEntry, SeriesSelector, TimeRange } from "@mon/store";
 import type {
   ChangeLog,
-  HostEntry,
+  HostShare,
   HostsRequest,
   Inventory,
   Querier,
   QueryShortcuts,
-  SeriesSelector,
+  RangeSelection,
   SeriesTarget,
   StatsReporter,
-  TimeRange,
-} from "@mon/store";
-import type { HostShare, RangeSelection } from "@mon/store/internal";
+} from "@mon/store/internal";
 
 /** A page of hosts. */
 export interface HostsPage {

@@ -4,8 +4,9 @@ import {
   aggregations,
   lookBackMs,
   type WindowFunction,
-} from "@mon/promql/windows";
-import type { Reduction, SeriesSelector, TimeRange } from "@mon/store";
+} from "@mon/promql/internal";
+import type { SeriesSelector, TimeRange } from "@mon/store";
+import type { Reduction } from "@mon/store/internal";
 import { invalidField } from "./errors.ts";
 import { Instants } from "./instants.ts";
 import type { QueryLimits } from "./limits.ts";

@@ -1,5 +1,5 @@
-import { type HostRuns, type Querier, type SeriesRun, samplesIn, usefulReduction } from "@mon/store";
-import { isHistogramPart } from "@mon/store/internal";
+import type { HostRuns, SeriesRun } from "@mon/store";
+import { isHistogramPart, type Querier, samplesIn, usefulReduction } from "@mon/store/internal";
 import { QueryError } from "./errors.ts";
 import { type QueryLimits, resolveQueryLimits } from "./limits.ts";
 import { planRange, type RangePlan, type RangeRequest } from "./range-plan.ts";

@@ -1,6 +1,6 @@
-import type { SampleRun, Window } from "@mon/promql/windows";
-import { aggregationFunctions, Sums, withResets } from "@mon/promql/windows";
-import type { Reduction } from "@mon/store";
+import type { SampleRun, Window } from "@mon/promql/internal";
+import { aggregationFunctions, Sums, withResets } from "@mon/promql/internal";
+import type { Reduction } from "@mon/store/internal";
 
 /** The maximum number of entries that {@link reduce} returns. */
 export const reducedEntriesMax = 5;

@@ -1,4 +1,5 @@
-import { type CompiledMatchers, compileMatchers, type Matcher, matcherLimits, StoreError } from "@mon/store";
+import { type CompiledMatchers, compileMatchers, type Matcher, StoreError } from "@mon/store";
+import { matcherLimits } from "@mon/store/internal";
 import { invalidField, QueryError } from "./errors.ts";
 
 /** Selects series. All conditions must hold. */

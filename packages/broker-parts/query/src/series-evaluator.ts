@@ -5,7 +5,7 @@ import {
   Window,
   type WindowFunction,
   withoutStaleMarkers,
-} from "@mon/promql/windows";
+} from "@mon/promql/internal";
 import type { Instants } from "./instants.ts";
 import { free } from "./memory.ts";
 import { reduce, reducedEntriesMax } from "./reduce.ts";

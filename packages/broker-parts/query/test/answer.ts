@@ -1,6 +1,8 @@
-import type { Querier } from "@mon/store";
-import type { QuerySummary, RangeQueryOptions, RangeRequest, SeriesSlice } from "../src/index.ts";
-import { queryRange } from "../src/index.ts";
+import type { Querier } from "@mon/store/internal";
+import type { RangeRequest } from "../src/range-plan.ts";
+import type { QuerySummary, RangeQueryOptions } from "../src/range-query.ts";
+import { queryRange } from "../src/range-query.ts";
+import type { SeriesSlice } from "../src/series-buffer.ts";
 import { keyOf } from "./sliced-source.ts";
 
 export interface Answer {

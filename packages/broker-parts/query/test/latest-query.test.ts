@@ -1,6 +1,6 @@
 import { fragmentFromSamples, MemoryStore } from "@mon/store";
 import { describe, expect, it, vi } from "vitest";
-import { type LatestRequest, queryLatest } from "../src/index.ts";
+import { type LatestRequest, queryLatest } from "../src/latest-query.ts";
 
 function sample(name: string, value: number, device = "") {
   return {

@@ -1,6 +1,6 @@
 import { fragmentFromSamples, MemoryStore } from "@mon/store";
 import { describe, expect, it } from "vitest";
-import { listMetrics } from "../src/index.ts";
+import { listMetrics } from "../src/metric-list.ts";
 
 async function storeOfMetrics(): Promise<MemoryStore> {
   const store = new MemoryStore();

@@ -1,4 +1,4 @@
-import type { RangeRequest } from "../src/index.ts";
+import type { RangeRequest } from "../src/range-plan.ts";
 
 /** A sample; a stale marker has no value. */
 export interface OracleSample {

@@ -1,5 +1,5 @@
+import type { Aggregation } from "@mon/promql/internal";
 import { describe, expect, it } from "vitest";
-import type { Aggregation } from "../src/index.ts";
 import { answerOf } from "./answer.ts";
 import { SlicedSource, stale, valuesOf } from "./sliced-source.ts";
 

@@ -1,6 +1,7 @@
+import { type Aggregation, aggregations } from "@mon/promql/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type Aggregation, aggregations, type RangeRequest } from "../src/index.ts";
+import type { RangeRequest } from "../src/range-plan.ts";
 import { answerOf } from "./answer.ts";
 import { type OracleSample, oracle } from "./oracle.ts";
 import { runs } from "./seed.ts";

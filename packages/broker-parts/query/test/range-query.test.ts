@@ -1,16 +1,7 @@
-import {
-  fragmentFromSamples,
-  type HostReader,
-  MemoryStore,
-  type Querier,
-  type Series,
-  type SeriesColumn,
-  type SeriesLister,
-  StoreError,
-  selectByHost,
-} from "@mon/store";
+import { fragmentFromSamples, MemoryStore, type Series, type SeriesColumn, StoreError } from "@mon/store";
+import { type HostReader, type Querier, type SeriesLister, selectByHost } from "@mon/store/internal";
 import { describe, expect, it, vi } from "vitest";
-import { queryRange } from "../src/index.ts";
+import { queryRange } from "../src/range-query.ts";
 import { answerOf } from "./answer.ts";
 import { SlicedSource, type StoredSeries, stale, valuesOf } from "./sliced-source.ts";
 

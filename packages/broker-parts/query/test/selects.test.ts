@@ -1,6 +1,7 @@
-import { fragmentFromSamples, MemoryStore, type Querier, selectByHost } from "@mon/store";
+import { aggregations } from "@mon/promql/internal";
+import { fragmentFromSamples, MemoryStore } from "@mon/store";
+import { type Querier, selectByHost } from "@mon/store/internal";
 import { expect, it } from "vitest";
-import { aggregations } from "../src/index.ts";
 import { answerOf } from "./answer.ts";
 import { SlicedSource } from "./sliced-source.ts";
 

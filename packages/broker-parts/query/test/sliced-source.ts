@@ -3,14 +3,13 @@ import {
   compileMatchers,
   type HostRuns,
   type HostSeries,
-  type Querier,
   type ReadRequest,
   type SampleSelector,
   type Series,
   type SeriesSelector,
-  selectByHost,
   seriesKey,
 } from "@mon/store";
+import { type Querier, selectByHost } from "@mon/store/internal";
 
 /** A series of a host with its samples as columns. */
 export interface StoredSeries {

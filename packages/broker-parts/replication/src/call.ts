@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { ReplicationError } from "./errors.ts";
 import type { PeerReply } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";

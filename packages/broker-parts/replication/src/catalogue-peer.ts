@@ -1,4 +1,5 @@
-import type { HostEntry, HostLatest, HostSeries, HostsRequest, Matcher, SeriesSelector } from "@mon/store";
+import type { HostEntry, HostLatest, HostSeries, Matcher, SeriesSelector } from "@mon/store";
+import type { HostsRequest } from "@mon/store/internal";
 import type { OfEpoch, PeerReply } from "./peer.ts";
 
 /** Requests the series that match a selector. */

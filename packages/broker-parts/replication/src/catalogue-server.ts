@@ -1,13 +1,5 @@
-import {
-  compileMatchers,
-  type HostLatest,
-  type HostSeries,
-  type Inventory,
-  type QueryShortcuts,
-  type Series,
-  type SeriesTarget,
-  type StatsReporter,
-} from "@mon/store";
+import { compileMatchers, type HostLatest, type HostSeries, type Series } from "@mon/store";
+import type { Inventory, QueryShortcuts, SeriesTarget, StatsReporter } from "@mon/store/internal";
 import type {
   CataloguePeer,
   HostPage,

@@ -1,4 +1,4 @@
-import type { ValueConflict } from "@mon/store";
+import type { ValueConflict } from "@mon/store/internal";
 
 /** What the copies of a fragment have said about its values. */
 export interface JudgedConflicts {

@@ -1,5 +1,5 @@
 import { fragmentId } from "@mon/store";
-import type { Piece, PieceName } from "@mon/store/driver";
+import type { Piece, PieceName } from "@mon/store/internal";
 
 /** Identifies a piece of a partition by its timestamp and the hash of its bytes. */
 export interface ContentId extends PieceName {

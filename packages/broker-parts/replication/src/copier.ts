@@ -1,6 +1,6 @@
-import { type Clock, sleep, type TokenBucket } from "@mon/base";
+import { type Clock, sleep, type TokenBucket } from "@mon/base/internal";
 import type { Partition } from "@mon/store";
-import { isIntact, type Piece } from "@mon/store/driver";
+import { isIntact, type Piece } from "@mon/store/internal";
 import { callWithin, valueIn } from "./call.ts";
 import { type ContentId, contentIdOf, contentKey, Sum64, sumOf } from "./content.ts";
 import { ReplicationError } from "./errors.ts";

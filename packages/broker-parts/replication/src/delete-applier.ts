@@ -1,5 +1,6 @@
-import { allTime, type Deletion } from "@mon/store";
-import type { DeleteMark } from "@mon/store/driver";
+import type { Deletion } from "@mon/store";
+import type { DeleteMark } from "@mon/store/internal";
+import { allTime } from "@mon/store/internal";
 import type { RingView } from "./ring-view.ts";
 
 /** A store that remembers the last delete of its cluster that it has applied. */

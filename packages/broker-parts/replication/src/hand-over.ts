@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { ClusterCommand, RingChange } from "@mon/cluster";
 import type { Partition } from "@mon/store";
 import { atOnce } from "./at-once.ts";

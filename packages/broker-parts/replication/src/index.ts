@@ -3,48 +3,34 @@
  *
  * {@link Coordinator} writes the copies, {@link UnionReader} reads them, and {@link ReplicaServer} serves one broker's store.
  * {@link HandOver}, {@link PartitionHandoff} and {@link Repair} move data to its owners.
- *
- * @packageDocumentation
  */
 
-export type { Clock, Timer } from "@mon/base";
+export { Absence, absentSinceMs, type PresenceRecord } from "./absence.ts";
 export type {
   CataloguePeer,
-  CataloguePeersById,
   HostPage,
   PeerHostsRequest,
   PeerLatestRequest,
   PeerSeriesRequest,
 } from "./catalogue-peer.ts";
-export { CatalogueServer, type CatalogueServerDeps } from "./catalogue-server.ts";
-export { partitionChecksum } from "./checksum.ts";
-export { type ContentId, contentIdOf, contentKey, Sum64, sumOf } from "./content.ts";
-export { Coordinator, type CoordinatorDeps, type CoordinatorOptions } from "./coordinator.ts";
-export { type Copied, Copier, type CopierDeps, type CopierOptions, type CopyOptions } from "./copier.ts";
-export { DeleteApplier, type DeleteApplierDeps, type MarkedStore } from "./delete-applier.ts";
-export { ReplicationError, type ReplicationErrorCode } from "./errors.ts";
-export {
-  HandOver,
-  type HandOverAudit,
-  type HandOverDeps,
-  type HandOverOptions,
-  type HandOverProgress,
-  type HandOverStep,
-  type Propose,
-} from "./hand-over.ts";
-export type { LostData } from "./lost-data.ts";
-export { OwnPart } from "./own-part.ts";
-export {
-  PartitionHandoff,
-  type PartitionHandoffDeps,
-  type PartitionHandoffOptions,
-  type SweepResult,
-} from "./partition-handoff.ts";
+export { CatalogueServer } from "./catalogue-server.ts";
+export type { ContentId } from "./content.ts";
+export { Coordinator } from "./coordinator.ts";
+export { Copier } from "./copier.ts";
+export { DeleteApplier, type MarkedStore } from "./delete-applier.ts";
+export { ReplicationError } from "./errors.ts";
+export { ForeignPartitions } from "./foreign-partitions.ts";
+export { HandOver, type HandOverDeps, type HandOverProgress } from "./hand-over.ts";
+export type { HourChecksum } from "./hour-checksums.ts";
+export { type ClusterLosses, LossAudit, lossOfMembers } from "./loss-audit.ts";
+export { type LostData, lostCopyIn } from "./lost-data.ts";
+export { missedHolders } from "./missed-holders.ts";
+export { cursorAt } from "./partition-cursor.ts";
+export { PartitionHandoff } from "./partition-handoff.ts";
 export type {
-  DigestRequest,
   GiveRequest,
   HeldPartition,
-  NamedPart,
+  HourChecksumsRequest,
   OfEpoch,
   PartitionsRequest,
   PartsRequest,
@@ -58,25 +44,18 @@ export type {
   Receipt,
   WriteRequest,
 } from "./peer.ts";
-export {
-  type Complain,
-  UnionCatalogue,
-  type UnionCatalogueDeps,
-  type UnionCatalogueOptions,
-} from "./read/union-catalogue.ts";
-export { UnionReader, type UnionReaderOptions } from "./read/union-reader.ts";
-export type { UnionReaderDeps } from "./read/union-reader-deps.ts";
-export {
-  Repair,
-  type RepairAudit,
-  type RepairDeps,
-  type RepairOptions,
-  type RepairResult,
-  type Replacement,
-} from "./repair.ts";
-export { ReplicaServer, type ReplicaServerDeps, type ReplicaServerOptions } from "./replica-server.ts";
-export type { Removal, ReplicaStore } from "./replica-store.ts";
+export { skippedHolders } from "./read/skipped-holders.ts";
+export { UnionCatalogue } from "./read/union-catalogue.ts";
+export { UnionReader } from "./read/union-reader.ts";
+export { Repair } from "./repair.ts";
+export { ReplicaServer } from "./replica-server.ts";
+export type { ReplicaStore } from "./replica-store.ts";
 export { RingView } from "./ring-view.ts";
 export { epochOf, type Rings } from "./rings.ts";
-export { type Holders, Placement, Topology } from "./topology.ts";
+export { CopyShares } from "./shares/copy-shares.ts";
+export { HostInstances } from "./shares/host-instances.ts";
+export { JoinedPlans } from "./shares/joined-plans.ts";
+export { selectCompleted } from "./shares/select-completed.ts";
+export type { Survey, SurveyRequest } from "./shares/survey.ts";
+export { Placement, Topology } from "./topology.ts";
 export { UnderReplicated } from "./under-replicated.ts";

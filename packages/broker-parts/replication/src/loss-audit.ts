@@ -1,10 +1,13 @@
 import type { Member } from "@mon/cluster";
-import { allTime, blockMs, type Loss, type LostCopy, type Partition, type TimeRange } from "@mon/store";
-import type { DamagedPart } from "@mon/store/driver";
+import { blockMs, type Partition, type TimeRange } from "@mon/store";
+import type { DamagedPart } from "@mon/store/internal";
 import {
+  allTime,
   describeRange,
   extentOf,
+  type Loss,
   type LossLedger,
+  type LostCopy,
   lossId,
   overlaps,
   remainingLoss,

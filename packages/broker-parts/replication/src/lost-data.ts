@@ -1,4 +1,4 @@
-import type { Loss } from "@mon/store";
+import type { Loss } from "@mon/store/internal";
 import { type LossExtent, type LossRecord, overlaps } from "@mon/store/internal";
 
 /** Lists the samples of which no member may have a copy. */

@@ -1,5 +1,5 @@
 import type { Partition } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import type { Piece } from "@mon/store/internal";
 import { type ContentId, contentIdOf, contentKey } from "./content.ts";
 import type { NamedPart } from "./peer.ts";
 

@@ -1,4 +1,4 @@
-import { type Clock, sleep } from "@mon/base";
+import { type Clock, sleep } from "@mon/base/internal";
 import { type Partition, StoreError } from "@mon/store";
 import { atOnce } from "./at-once.ts";
 import type { Copier } from "./copier.ts";

@@ -1,13 +1,5 @@
-import type {
-  Fragment,
-  HostRuns,
-  Partition,
-  Reduction,
-  SampleSelector,
-  TimeRange,
-  WriteFate,
-} from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import type { Fragment, HostRuns, Partition, SampleSelector, TimeRange, WriteFate } from "@mon/store";
+import type { Piece, Reduction } from "@mon/store/internal";
 import type { ContentId } from "./content.ts";
 import type { HourChecksum } from "./hour-checksums.ts";
 import type { Rings } from "./rings.ts";

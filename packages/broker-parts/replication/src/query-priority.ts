@@ -1,4 +1,4 @@
-import { type Clock, sleep } from "@mon/base";
+import { type Clock, sleep } from "@mon/base/internal";
 
 /** Queries count as active for this long after a read, in milliseconds. The panels of a dashboard follow each other closely. */
 const activeMs = 250;

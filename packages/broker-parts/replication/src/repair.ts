@@ -1,5 +1,5 @@
 import { blockMs, type Partition, type TimeRange } from "@mon/store";
-import type { DamagedPart } from "@mon/store/driver";
+import type { DamagedPart } from "@mon/store/internal";
 import { unknownChecksum } from "@mon/store/internal";
 import { partitionChecksum } from "./checksum.ts";
 import { mayBeIncomplete } from "./completeness.ts";

@@ -1,7 +1,6 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { blockMs, type Partition, type TimeRange, type WriteFate } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
-import type { LossExtent } from "@mon/store/internal";
+import type { LossExtent, Piece } from "@mon/store/internal";
 import { writeFragments } from "@mon/store/internal";
 import { partitionChecksum } from "./checksum.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";

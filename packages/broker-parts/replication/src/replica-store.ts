@@ -1,13 +1,13 @@
-import {
-  type Appender,
-  type HostReader,
-  type Partition,
-  type Querier,
-  StoreError,
-  type TimeRange,
-} from "@mon/store";
-import type { DamagedPart, Piece, PieceName } from "@mon/store/driver";
-import type { ChecksumRequest } from "@mon/store/internal";
+import { type Partition, StoreError, type TimeRange } from "@mon/store";
+import type {
+  Appender,
+  ChecksumRequest,
+  DamagedPart,
+  HostReader,
+  Piece,
+  PieceName,
+  Querier,
+} from "@mon/store/internal";
 
 /** The result of removing pieces. */
 export interface Removal {

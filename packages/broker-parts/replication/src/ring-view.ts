@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { epochOf, type Rings } from "./rings.ts";
 import { Topology } from "./topology.ts";
 import { UnderWay } from "./under-way.ts";

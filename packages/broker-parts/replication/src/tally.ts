@@ -1,4 +1,5 @@
-import type { Durability, ValueConflict, WriteFate } from "@mon/store";
+import type { Durability, WriteFate } from "@mon/store";
+import type { ValueConflict } from "@mon/store/internal";
 import { judgeConflicts } from "./conflicting-copies.ts";
 import { spansZones, type WriteTargets } from "./topology.ts";
 

@@ -1,5 +1,5 @@
 import { blockMs, blockStart } from "@mon/store";
-import { SamplePicker } from "@mon/store/driver";
+import { SamplePicker } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { BlockDigester, firstMismatch } from "../src/read/block-digests.ts";
 import { atMs } from "./support.ts";

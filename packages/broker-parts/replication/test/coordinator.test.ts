@@ -1,6 +1,6 @@
-import { sleep } from "@mon/base";
+import { sleep } from "@mon/base/internal";
 import { expect, it } from "vitest";
-import { Topology } from "../src/index.ts";
+import { Topology } from "../src/topology.ts";
 import { atMs, Bench, changing, firstReply, inZones, report, ringsOf, silence } from "./support.ts";
 
 const rings = ringsOf("abcd", 1, 3);

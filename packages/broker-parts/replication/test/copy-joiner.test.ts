@@ -1,5 +1,5 @@
 import type { SeriesRun } from "@mon/store";
-import { RunJoiner } from "@mon/store/driver";
+import { RunJoiner } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../../tools/bench/random.ts";
 import { CopyJoiner } from "../src/read/copy-joiner.ts";

@@ -1,8 +1,10 @@
 import type { AgreedDelete } from "@mon/cluster";
-import { allTime, type Deletion } from "@mon/store";
-import type { DeleteMark } from "@mon/store/driver";
+import type { Deletion } from "@mon/store";
+import type { DeleteMark } from "@mon/store/internal";
+import { allTime } from "@mon/store/internal";
 import { expect, it } from "vitest";
-import { DeleteApplier, RingView } from "../src/index.ts";
+import { DeleteApplier } from "../src/delete-applier.ts";
+import { RingView } from "../src/ring-view.ts";
 import { ringsOf } from "./support.ts";
 
 function deleteAt(epoch: number, pending: readonly string[]): AgreedDelete {

@@ -1,8 +1,8 @@
 import { blockMs, type Partition } from "@mon/store";
 import { expect, it } from "vitest";
 import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
-import { Placement } from "../src/index.ts";
-import { ForeignPartitions } from "../src/internal.ts";
+import { ForeignPartitions } from "../src/foreign-partitions.ts";
+import { Placement } from "../src/topology.ts";
 import { partitionOf } from "./sim/sim-store.ts";
 import { atMs, report, ringsOf } from "./support.ts";
 

@@ -1,7 +1,9 @@
 import type { ClusterCommand } from "@mon/cluster";
 import { blockMs, blockStart } from "@mon/store";
 import { expect, it, vi } from "vitest";
-import { HandOver, type HandOverProgress, type PulledPart, type Rings } from "../src/index.ts";
+import { HandOver, type HandOverProgress } from "../src/hand-over.ts";
+import type { PulledPart } from "../src/peer.ts";
+import type { Rings } from "../src/rings.ts";
 import { pieceOf } from "./sim/sim-store.ts";
 import { atMs, Bench, changing, report, ringsOf, silence } from "./support.ts";
 

@@ -1,4 +1,4 @@
-import { defaults } from "@mon/hashring";
+import { defaults } from "@mon/hashring/internal";
 import { expect, it } from "vitest";
 import { missedHolders } from "../src/missed-holders.ts";
 import type { Rings } from "../src/rings.ts";

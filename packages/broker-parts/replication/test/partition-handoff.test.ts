@@ -1,7 +1,8 @@
 import type { ClusterCommand } from "@mon/cluster";
 import { blockMs, blockStart } from "@mon/store";
 import { expect, it } from "vitest";
-import { PartitionHandoff, Topology } from "../src/index.ts";
+import { PartitionHandoff } from "../src/partition-handoff.ts";
+import { Topology } from "../src/topology.ts";
 import { partitionOf, pieceOf } from "./sim/sim-store.ts";
 import { atMs, Bench, changing, firstReply, report, ringsOf, silence } from "./support.ts";
 
@@ -91,7 +92,7 @@ it("R25: a past ring is cleared when nothing is left that only its readers would
 it("R25: a broker that was away takes part in copying first, and in writes and reads only after it has handed over", async () => {
   const bench = new Bench("ab", ringsOf("ab"));
   const { book, clock, store } = bench.broker("a");
-  const { ReplicaServer } = await import("../src/index.ts");
+  const { ReplicaServer } = await import("../src/replica-server.ts");
   const server = new ReplicaServer({ book, clock, store });
   const partition = partitionOf(fragment);
   expect(await bench.settle(server.write({ epoch: 1, fragments: [fragment] }))).toMatchObject({

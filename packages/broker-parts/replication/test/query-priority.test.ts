@@ -1,6 +1,6 @@
-import { sleep } from "@mon/base";
+import { sleep } from "@mon/base/internal";
 import { expect, it } from "vitest";
-import { ReplicaServer } from "../src/index.ts";
+import { ReplicaServer } from "../src/replica-server.ts";
 import { atMs, Bench, report, ringsOf } from "./support.ts";
 
 /** Returns how long a broker takes for checksums of 5 ms each, while it gets a query every 100 ms during `queriesMs`. */

@@ -1,9 +1,10 @@
-import { sleep } from "@mon/base";
+import { sleep } from "@mon/base/internal";
 import { blockMs, blockStart, fragmentFromSamples, Kind } from "@mon/store";
 import { expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
-import { partitionChecksum, Repair } from "../src/index.ts";
+import { partitionChecksum } from "../src/checksum.ts";
+import { Repair } from "../src/repair.ts";
 import { partitionOf } from "./sim/sim-store.ts";
 import { atMs, Bench, report, ringsOf } from "./support.ts";
 

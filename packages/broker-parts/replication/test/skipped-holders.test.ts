@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { Topology } from "../src/index.ts";
-import { skippedHolders } from "../src/internal.ts";
+import { skippedHolders } from "../src/read/skipped-holders.ts";
+import { Topology } from "../src/topology.ts";
 import { ringsOf } from "./support.ts";
 
 it.each([

@@ -1,18 +1,14 @@
-import { TokenBucket } from "@mon/base";
+import { TokenBucket } from "@mon/base/internal";
 import type { ClusterCommand, ClusterState } from "@mon/cluster";
-import { SimProcess, VirtualLoop } from "@mon/raft/testing";
+import { SimProcess, VirtualLoop } from "@mon/raft/internal";
 import { blockMs, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
-import {
-  Coordinator,
-  type CoordinatorOptions,
-  Copier,
-  type Peer,
-  type ReadPeer,
-  ReplicaServer,
-  type Rings,
-  RingView,
-  UnionReader,
-} from "../src/index.ts";
+import { Coordinator, type CoordinatorOptions } from "../src/coordinator.ts";
+import { Copier } from "../src/copier.ts";
+import type { Peer, ReadPeer } from "../src/peer.ts";
+import { UnionReader } from "../src/read/union-reader.ts";
+import { ReplicaServer } from "../src/replica-server.ts";
+import { RingView } from "../src/ring-view.ts";
+import type { Rings } from "../src/rings.ts";
 import { SimStore } from "./sim/sim-store.ts";
 
 /** An arbitrary timestamp. */

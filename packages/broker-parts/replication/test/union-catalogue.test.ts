@@ -3,14 +3,12 @@ import { expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { LoopClock } from "../../../../tools/harness/loop-clock.ts";
 import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
-import {
-  type CataloguePeer,
-  CatalogueServer,
-  ReplicaServer,
-  type Rings,
-  RingView,
-  UnionCatalogue,
-} from "../src/index.ts";
+import type { CataloguePeer } from "../src/catalogue-peer.ts";
+import { CatalogueServer } from "../src/catalogue-server.ts";
+import { UnionCatalogue } from "../src/read/union-catalogue.ts";
+import { ReplicaServer } from "../src/replica-server.ts";
+import { RingView } from "../src/ring-view.ts";
+import type { Rings } from "../src/rings.ts";
 import { atMs, changing, inZones, ringsOf, silence } from "./support.ts";
 
 const clock = new LoopClock(100);

@@ -1,7 +1,10 @@
 import assert from "node:assert";
 import { blockMs, blockStart } from "@mon/store";
 import { expect, it } from "vitest";
-import { type ReadPeer, type Rings, Topology, UnionReader } from "../src/index.ts";
+import type { ReadPeer } from "../src/peer.ts";
+import { UnionReader } from "../src/read/union-reader.ts";
+import type { Rings } from "../src/rings.ts";
+import { Topology } from "../src/topology.ts";
 import { atMs, Bench, changing, readAll, report, ringsOf, silentScan } from "./support.ts";
 
 const rings = ringsOf("abcd");

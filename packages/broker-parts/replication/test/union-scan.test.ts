@@ -1,23 +1,14 @@
 import assert from "node:assert";
-import {
-  blockMs,
-  fragmentFromSamples,
-  type HostRuns,
-  MemoryStore,
-  type Reduction,
-  samplesIn,
-} from "@mon/store";
+import { blockMs, fragmentFromSamples, type HostRuns, MemoryStore } from "@mon/store";
+import { type Reduction, samplesIn } from "@mon/store/internal";
 import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../../tools/bench/random.ts";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
-import {
-  type ReadPeer,
-  ReplicaServer,
-  RingView,
-  UnionReader,
-  type UnionReaderOptions,
-} from "../src/index.ts";
+import type { ReadPeer } from "../src/peer.ts";
+import { UnionReader, type UnionReaderOptions } from "../src/read/union-reader.ts";
+import { ReplicaServer } from "../src/replica-server.ts";
+import { RingView } from "../src/ring-view.ts";
 import { atMs, Bench, report, ringsOf, silence } from "./support.ts";
 
 const selector = { range: { startMs: atMs, endMs: atMs + 3 * blockMs } };

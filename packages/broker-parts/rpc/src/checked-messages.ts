@@ -10,9 +10,9 @@ import {
   type UniversalServerRequest,
 } from "@connectrpc/connect/protocol";
 import { compressionGzip } from "@connectrpc/connect-node";
+import { frameHeadBytes } from "@mon/base/internal";
 import type { ByteBudget } from "@mon/intake";
 import { checkBinary, MessageError, messageFromJson } from "@mon/proto/check";
-import { frameHeadBytes } from "@mon/proto/frames";
 import { connectionKey } from "./connection.ts";
 import { withLongJson } from "./long-answers.ts";
 import { bodyTooLarge, decompressedBody, isBodyEncoding, readChunks } from "./read-body.ts";

@@ -1,4 +1,4 @@
-import { freeIfWhole } from "@mon/base";
+import { freeIfWhole } from "@mon/base/internal";
 
 /** Smaller chunks cost more to free than to collect. */
 const bytesMin = 8_192;

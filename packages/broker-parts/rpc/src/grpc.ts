@@ -3,5 +3,7 @@
  *
  * @packageDocumentation
  */
-export { grpcFrame, isPlainGrpc } from "@mon/proto/frames";
+
+export { isPlainGrpc } from "@mon/base/internal";
+export { grpcFrame } from "@mon/proto/frames";
 export { GrpcFrames } from "./grpc-frames.ts";

@@ -1,8 +1,7 @@
 /**
  * What the ports of a broker are built from: listening, limits, callers, checked messages, gRPC framing.
- *
- * @packageDocumentation
  */
+
 export { AddressLimit } from "./address-limit.ts";
 export { type AuditEntry, AuditLog } from "./audit-log.ts";
 export { refuseCall, refuseUnknown } from "./call-refusal.ts";
@@ -31,13 +30,25 @@ export { MessageProgress } from "./message-progress.ts";
 export { withHeaderLimits } from "./metadata-limit.ts";
 export { type NodeRequest, type NodeResponse, pathOf } from "./node-request.ts";
 export { durabilityMessage, outcomeMessage, reasonMessage } from "./outcome-message.ts";
+export {
+  callPeers,
+  describePeerFailure,
+  otherMembers,
+  type PeerCluster,
+  type PeerFailure,
+  type Peers,
+  peersOf,
+} from "./peer-calls.ts";
 export { peerMessageBytesMax } from "./peer-message.ts";
-export { bodyTooLarge, readBody } from "./read-body.ts";
+export { type MemberGate, servePeers } from "./peer-service.ts";
+export { bodyTooLarge, decompressedBody, isBodyEncoding, readBody } from "./read-body.ts";
 export { guardRequests } from "./request-guard.ts";
 export { isOutOfRoom, Reservation } from "./reservation.ts";
-export { methodsOf, type Route, type Routes, routeOf } from "./routes.ts";
+export { methodsOf, type Route, type RouteCall, type Routes, routeOf } from "./routes.ts";
 export { sampleMessage } from "./sample-message.ts";
+export { acceptsGzip, gzipBytesMin, gzipOptions, sendBody } from "./send-body.ts";
 export { SessionGuard, type SessionLimits, sessionLimits } from "./session-guard.ts";
 export { socketOf } from "./session-socket.ts";
 export { stopping } from "./stopping.ts";
-export { type Sighting, WatchHub } from "./watch-hub.ts";
+export { WatchHub } from "./watch-hub.ts";
+export type { Sighting } from "./watcher.ts";

@@ -1,6 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type Matcher as MatcherMessage, MatchType as MatchTypeMessage } from "@mon/proto";
-import type { Matcher, MatchType } from "@mon/store";
+import type { Matcher } from "@mon/store";
+import type { MatchType } from "@mon/store/internal";
 
 const matchTypes: Record<MatchTypeMessage, MatchType> = {
   [MatchTypeMessage.UNSPECIFIED]: "=",

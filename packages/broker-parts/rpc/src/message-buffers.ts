@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import { BufferPool } from "@mon/base";
+import { BufferPool } from "@mon/base/internal";
 
 /** The smallest buffer. */
 const leastBytes = 64 * 1024;

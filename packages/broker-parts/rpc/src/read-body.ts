@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { decompress } from "@mon/base/internal";
+import { decompress } from "@mon/base/node";
 import { freeChunk } from "./free-chunk.ts";
 import type { Reservation } from "./reservation.ts";
 

@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { ByteBudget } from "@mon/intake";
-import { OverloadError } from "@mon/intake/internal";
+import { OverloadError } from "@mon/intake";
 
 /** How long a request waits for room, in milliseconds. */
 const waitMsMax = 5_000;

@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { SampleSchema } from "@mon/proto";
-import { type Sample, valueBits } from "@mon/store";
+import type { Sample } from "@mon/store";
+import { valueBits } from "@mon/store/internal";
 
 const value = new Float64Array(1);
 const halves = new Uint32Array(value.buffer);

@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { expect, it } from "vitest";
-import { ConcurrencyLimiter } from "../src/index.ts";
+import { ConcurrencyLimiter } from "../src/concurrency-limiter.ts";
 
 const never = () => new AbortController().signal;
 

@@ -5,9 +5,10 @@ import {
   createRouterTransport,
   type ServiceImpl,
 } from "@connectrpc/connect";
-import { UsagePeerService } from "@mon/proto";
+import { UsagePeerService } from "@mon/proto/internal";
 import { expect, it, vi } from "vitest";
-import { callPeers, describePeerFailure, type MemberGate, peersOf, servePeers } from "../src/internal.ts";
+import { callPeers, describePeerFailure, peersOf } from "../src/peer-calls.ts";
+import { type MemberGate, servePeers } from "../src/peer-service.ts";
 
 type Handlers = ServiceImpl<typeof UsagePeerService>;
 

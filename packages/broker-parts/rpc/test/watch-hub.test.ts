@@ -1,7 +1,7 @@
 import { fragmentFromSamples } from "@mon/store";
 import { expect, it } from "vitest";
 import { columnFragmentOf } from "../../../../tools/harness/column-fragment.ts";
-import { WatchHub } from "../src/index.ts";
+import { WatchHub } from "../src/watch-hub.ts";
 
 it("a watcher gets a report for each row of columns", async () => {
   const hub = new WatchHub();

@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
 import { mayCall } from "@mon/cluster";
 import type { Caller, Route, Routes } from "@mon/rpc";
-import { sendBody } from "@mon/rpc/internal";
+import { sendBody } from "@mon/rpc";
 import type { Registry } from "prom-client";
 import type { AccessControl } from "./access/access-control.ts";
 import { sessionRoutes } from "./access/session.ts";

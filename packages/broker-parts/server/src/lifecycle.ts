@@ -1,4 +1,4 @@
-import type { StatsReporter } from "@mon/store";
+import type { StatsReporter } from "@mon/store/internal";
 import type { AlertFacts, HealthFacts } from "./health/facts.ts";
 import { type Finding, findingText, isAboutHosts } from "./health/finding.ts";
 import { findingsFrom } from "./health/findings.ts";

@@ -6,10 +6,8 @@
 
 export { createChangeService } from "./changes/change-service.ts";
 export { createDeleteService, deleteRoutes } from "./delete/delete-api.ts";
-export type { DeleteDeps } from "./delete/delete-deps.ts";
 export { createExportService, exportRoutes } from "./export/export-api.ts";
 export type { ExportDeps } from "./export/export-deps.ts";
-export type { PrometheusRoutesDeps } from "./prometheus-api/endpoint.ts";
 export { prometheusRoutes } from "./prometheus-api/prometheus-routes.ts";
 export { createPromqlService } from "./prometheus-api/promql-service.ts";
 export { readAccess } from "./prometheus-api/read-access.ts";

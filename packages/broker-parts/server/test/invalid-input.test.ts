@@ -1,6 +1,6 @@
 import { Code, createClient, createRouterTransport } from "@connectrpc/connect";
 import { BoardService } from "@mon/proto";
-import { LocalLog, LocalPart } from "@mon/shared-state/internal";
+import { LocalLog, LocalPart } from "@mon/shared-state";
 import { expect, it } from "vitest";
 import { createBoardService } from "../src/boards/board-service.ts";
 

@@ -1,7 +1,8 @@
 import { createClient, createRouterTransport } from "@connectrpc/connect";
 import { QueryService } from "@mon/proto";
 import { StoreSource } from "@mon/query";
-import { hourlyRuleHostId, MemoryStore, ruleHostPrefix } from "@mon/store";
+import { MemoryStore } from "@mon/store";
+import { hourlyRuleHostId, ruleHostPrefix } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import type { QueryDeps } from "../src/services/query-deps.ts";
 import { createQueryService } from "../src/services/query-service.ts";

@@ -1,5 +1,4 @@
-import { ByteBudget } from "@mon/intake";
-import { OverloadError } from "@mon/intake/internal";
+import { ByteBudget, OverloadError } from "@mon/intake";
 import { isOutOfRoom, Reservation } from "@mon/rpc";
 import { expect, it } from "vitest";
 import { Admission } from "../src/services/admission.ts";

@@ -2,17 +2,10 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { queryInstant } from "@mon/promql";
 import { StoreSource } from "@mon/query";
-import { HostSeriesSource } from "@mon/query-node/internal-engine";
+import { HostSeriesSource } from "@mon/query-node";
 import { ConcurrencyLimiter, type Route, routeOf } from "@mon/rpc";
-import {
-  fragmentFromSamples,
-  Kind,
-  MemoryStore,
-  type CompleteStore,
-  noInstance,
-  type Sample,
-} from "@mon/store";
-import { checksumPart, partLabel, textOf } from "@mon/store/internal";
+import { fragmentFromSamples, Kind, MemoryStore, type Sample } from "@mon/store";
+import { type CompleteStore, checksumPart, noInstance, partLabel, textOf } from "@mon/store/internal";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { prometheusRoutes } from "../src/prometheus-api/prometheus-routes.ts";

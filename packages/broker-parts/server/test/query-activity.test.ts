@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError, createContextValues, type HandlerContext } from "@connectrpc/connect";
 import { ListQueriesRequestSchema, QueryState } from "@mon/proto";
-import { QueryRunner } from "@mon/query-node/internal";
+import { QueryRunner } from "@mon/query-node";
 import { type Caller, ConcurrencyLimiter, connectionKey } from "@mon/rpc";
 import { expect, it, vi } from "vitest";
 import { type QueryActivityDeps, QueryActivityNode } from "../src/query-activity/query-activity-node.ts";

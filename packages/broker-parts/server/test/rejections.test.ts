@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { audiences } from "@mon/cluster";
 import { type RejectionEntry, RejectionLog } from "@mon/intake";
 import { Reason } from "@mon/proto";
-import { rejectionCauses } from "@mon/store/internal-rejections";
+import { rejectionCauses } from "@mon/store/internal";
 import { describe, expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { rejectionFindings } from "../src/health/rejection-findings.ts";

@@ -1,4 +1,5 @@
-import { Kind, SeriesRetention } from "@mon/store";
+import { Kind } from "@mon/store";
+import { SeriesRetention } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { RetentionForecast } from "../src/usage/retention-forecast.ts";
 import { UsageReport } from "../src/usage/usage-report.ts";

@@ -1,17 +1,17 @@
 import { systemClock } from "@mon/base/node";
 import { Intake, type IntakeDeps, type IntakeRules } from "@mon/intake";
-import { parseSelector, type SelectRequest } from "@mon/promql";
+import type { SelectRequest } from "@mon/promql";
 import {
   type Histogram,
   type HistogramSample,
   histogramRuns,
   histogramSamples,
 } from "@mon/promql/histograms";
-import { splitIntoParts } from "@mon/promql/internal-parts";
+import { parseSelector, splitIntoParts } from "@mon/promql/internal";
 import { type QueryView, StoreSource } from "@mon/query";
-import { SeriesSelection, storedSeriesOf } from "@mon/query-node/internal-engine";
+import { SeriesSelection, storedSeriesOf } from "@mon/query-node";
 import { MemoryStore, selectSamples } from "@mon/store";
-import { isInSubset, SamplePicker } from "@mon/store/driver";
+import { isInSubset, SamplePicker } from "@mon/store/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";

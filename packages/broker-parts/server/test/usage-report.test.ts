@@ -1,5 +1,6 @@
 import { UsageOrder } from "@mon/proto";
-import { fragmentFromSamples, type HostUsage, MemoryStore } from "@mon/store";
+import { fragmentFromSamples, MemoryStore } from "@mon/store";
+import type { HostUsage } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { UsageReport } from "../src/usage/usage-report.ts";

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { RaftError } from "@mon/raft/storage";
+import { RaftError } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
 import type { LocalLog } from "./local-log.ts";
 import type { Addition, Collection, SharedLog } from "./part.ts";

@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { ClusterRefusal, type RefusalCode } from "@mon/cluster";
-import { RaftError, type RaftErrorCode } from "@mon/raft/storage";
+import { RaftError, type RaftErrorCode } from "@mon/raft";
 
 /** The gRPC codes of permanent Raft errors. All others, such as an election, a lost majority or a disk failure, are retryable. */
 const permanentCodes: Partial<Record<RaftErrorCode, Code>> = {

@@ -1,5 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { isInvalidDocument } from "@mon/base/internal-errors";
+import { isInvalidDocument } from "@mon/base/internal";
 import { answered } from "./answered.ts";
 import type { Collection, OpenPart } from "./part.ts";
 

@@ -1,7 +1,7 @@
 import { appendFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { makeDirectory, replaceFile } from "@mon/base/internal";
+import { makeDirectory, replaceFile } from "@mon/base/node";
 import type { BrokerConfig } from "@mon/config";
 import { writeDurably } from "@mon/runtime";
 import type { OpenPart, SharedLog } from "./part.ts";

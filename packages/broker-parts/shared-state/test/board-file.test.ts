@@ -2,7 +2,8 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { boardsPart, LocalPart } from "../src/internal.ts";
+import { LocalPart } from "../src/local-log.ts";
+import { boardsPart } from "../src/parts/boards.ts";
 
 const create = { atMs: 1, change: { type: "create", content: { name: "Shop", charts: [] } } } as const;
 

@@ -1,14 +1,11 @@
 import { Code } from "@connectrpc/connect";
 import { expect, it } from "vitest";
-import {
-  alertsPart,
-  answered,
-  backupOf,
-  LocalLog,
-  LocalPart,
-  type SharedLog,
-  tokensPart,
-} from "../src/internal.ts";
+import { answered } from "../src/answered.ts";
+import { backupOf } from "../src/backup.ts";
+import { LocalLog, LocalPart } from "../src/local-log.ts";
+import type { SharedLog } from "../src/part.ts";
+import { alertsPart } from "../src/parts/alerts.ts";
+import { tokensPart } from "../src/parts/tokens.ts";
 
 const bug = async (): Promise<void> => void new Array(-1);
 /** The servers log an error that is not a ConnectError, and respond with INTERNAL. */

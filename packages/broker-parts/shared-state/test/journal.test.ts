@@ -2,7 +2,8 @@ import { appendFile, readdir, readFile, stat, writeFile } from "node:fs/promises
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { decodeHosts, hostsPart, LocalPart } from "../src/internal.ts";
+import { LocalPart } from "../src/local-log.ts";
+import { decodeHosts, hostsPart } from "../src/parts/hosts.ts";
 
 let temp: TempDirectory;
 let file = "";

@@ -13,7 +13,7 @@ export interface RedisCheck {
 /** Reads the settings of the Redis servers of a configuration, if it has any. It changes nothing. */
 export async function checkRedis({ store: { kind, redis } }: BrokerConfig): Promise<RedisCheck> {
   if (kind !== "redis") return { refusals: [] };
-  const { checkServers } = await import("@mon/redis-store");
+  const { checkServers } = await import("@mon/redis-store/internal");
   const store = { layout: redis.layout, prefix: redis.prefix, ...redisWritePolicy(redis) };
   try {
     return { refusals: await checkServers(redisServersOptions(redis), store) };

@@ -1,4 +1,5 @@
-import type { CleanResult, RedisStore } from "@mon/redis-store";
+import type { RedisStore } from "@mon/redis-store";
+import type { CleanResult } from "@mon/redis-store/internal";
 import type { Logger } from "@mon/runtime";
 
 /** The dependencies of {@link Cleaning}. */

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { makeDirectory } from "@mon/base/internal";
+import { makeDirectory } from "@mon/base/node";
 import type { MigrationJournal, MigrationRecord } from "@mon/migration";
 import { syncDirectoryOf, writeDurably } from "@mon/runtime";
 import { StoreError } from "@mon/store";

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
-import { type BrokerConfig, brokerSchema, ConfigError, type LoadedConfig, loadConfig } from "@mon/config";
-import { textOf } from "@mon/config-file/text";
+import { type BrokerConfig, brokerSchema, type LoadedConfig, loadConfig } from "@mon/config";
+import { ConfigError, textOf } from "@mon/config-file/internal";
 import { readNamed } from "@mon/runtime";
 import { checkRetentionRules } from "./retention-check.ts";
 

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { Backoff, type Clock } from "@mon/base";
+import { Backoff, type Clock } from "@mon/base/internal";
 import type { BrokerConfig } from "@mon/config";
 import {
   Migration,
@@ -11,7 +11,8 @@ import {
   SwitchableStore,
 } from "@mon/migration";
 import type { Logger } from "@mon/runtime";
-import { type Appender, type Partition, StoreError } from "@mon/store";
+import { type Partition, StoreError } from "@mon/store";
+import type { Appender } from "@mon/store/internal";
 import type { CreatedStore } from "./create-store.ts";
 import { MigrationFile, type NotedMigration } from "./migration-file.ts";
 import { configPhraseOf, configTextOf, configWithStore } from "./migration-target.ts";

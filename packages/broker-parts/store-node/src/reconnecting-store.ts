@@ -1,21 +1,23 @@
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 import type { Logger } from "@mon/runtime";
 import {
-  type ChangeLog,
-  type CompleteStore,
   type Durability,
   type Fragment,
-  type ImportReceipt,
-  type Loss,
-  type PackResult,
   type Partition,
   StoreError,
-  type StoreLimits,
   type StoreStats,
-  type VerifyOptions,
-  type VerifyResult,
   type WriteFate,
 } from "@mon/store";
+import type {
+  ChangeLog,
+  CompleteStore,
+  ImportReceipt,
+  Loss,
+  PackResult,
+  StoreLimits,
+  VerifyOptions,
+  VerifyResult,
+} from "@mon/store/internal";
 import { ForwardingStore } from "@mon/store/internal";
 
 /** The dependencies of a {@link ReconnectingStore}. */

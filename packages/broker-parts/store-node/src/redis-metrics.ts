@@ -1,4 +1,4 @@
-import type { CacheUse, ServerHealth, ServerUse } from "@mon/redis-store";
+import type { CacheUse, ServerHealth, ServerUse } from "@mon/redis-store/internal";
 import { addCounter, addCounters, addGauge, addGauges, type LabelledValues } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { CleaningCounters } from "./cleaning.ts";

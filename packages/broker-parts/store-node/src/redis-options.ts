@@ -1,7 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import type { BrokerConfig } from "@mon/config";
-import type { ServersOptions, TlsOptions, WritePolicy } from "@mon/redis-store";
+import type { ServersOptions } from "@mon/redis-store";
+import type { TlsOptions, WritePolicy } from "@mon/redis-store/internal";
 import { assertUsable, readPem } from "@mon/runtime";
 
 type RedisConfig = BrokerConfig["store"]["redis"];

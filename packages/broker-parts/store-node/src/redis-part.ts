@@ -1,9 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import type { PlainRedisStore, RedisStore, ServersStatus } from "@mon/redis-store";
+import type { PlainRedisStore, RedisStore } from "@mon/redis-store";
+import type { ServersStatus } from "@mon/redis-store/internal";
 import type { Logger } from "@mon/runtime";
-import { newestChunkVersion, type Partition, StoreError } from "@mon/store";
+import { type Partition, StoreError } from "@mon/store";
+import { newestChunkVersion } from "@mon/store/internal";
 import { Cleaning, type CleaningCounters } from "./cleaning.ts";
 import { GracePeriod } from "./grace/grace-period.ts";
 import { hostBytesMax, rememberedHostsMax } from "./host-memory.ts";
@@ -85,7 +87,8 @@ export class RedisPart {
       durability: "process",
       create: async () => {
         // The import is dynamic, so that brokers with another store do not load the Redis client.
-        const { PlainRedisStore, RedisStore, slotOf } = await import("@mon/redis-store");
+        const { PlainRedisStore, RedisStore } = await import("@mon/redis-store");
+        const { slotOf } = await import("@mon/redis-store/internal");
         this.#slotOf = slotOf;
         const Store = redis.layout === "plain" ? PlainRedisStore : RedisStore;
         return new Store({

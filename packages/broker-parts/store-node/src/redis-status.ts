@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { StoreServerSchema } from "@mon/proto";
-import type { ServerFacts } from "@mon/redis-store";
+import type { ServerFacts } from "@mon/redis-store/internal";
 import type { AnyRedisStore } from "./redis-part.ts";
 
 /** Returns the status of each primary of an open store, for `monctl status` and the console. */

@@ -1,4 +1,5 @@
-import { type BrokerConfig, ConfigError, type LoadedConfig } from "@mon/config";
+import type { BrokerConfig, LoadedConfig } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import { selectorProblemOf } from "./grace/selector.ts";
 
 const key = "store.retentionRules";

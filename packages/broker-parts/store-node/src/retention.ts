@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import type { RecordedRetention } from "@mon/backup-storage/internal";
-import { Expiry, type SeriesRetention } from "@mon/store";
+import type { RecordedRetention } from "@mon/backup-storage";
+import { Expiry, type SeriesRetention } from "@mon/store/internal";
 import { firstPolicy, policyOf, type RetentionConfig } from "./grace/inherited-policy.ts";
 import {
   dataRetentionOf,

@@ -1,6 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { pause } from "@mon/runtime";
-import { type Deleter, type Deletion, type Maintenance, type StatsReporter, StoreError } from "@mon/store";
+import { type Deletion, StoreError } from "@mon/store";
+import type { Deleter, Maintenance, StatsReporter } from "@mon/store/internal";
 import type { RemovalLog } from "./backups/removal-log.ts";
 import type { QueueDrain } from "./queue/queue-drain.ts";
 

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { makeDirectory } from "@mon/base/internal";
-import type { LastWrites } from "@mon/redis-store";
+import { makeDirectory } from "@mon/base/node";
+import type { LastWrites } from "@mon/redis-store/internal";
 import { type Logger, writeDurably } from "@mon/runtime";
 import * as z from "zod";
 

@@ -1,22 +1,14 @@
 import { join } from "node:path";
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import { openBackupStorage } from "@mon/backup-storage";
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { BrokerConfig } from "@mon/config";
 import type { AdminService } from "@mon/proto";
-import type { BrokerIdentity } from "@mon/rpc";
-import type { MemberGate } from "@mon/rpc/internal";
+import type { BrokerIdentity, MemberGate } from "@mon/rpc";
 import { type Logger, Recurring } from "@mon/runtime";
-import {
-  type Appender,
-  blockMs,
-  type CompleteStore,
-  type Fragment,
-  type Partition,
-  type StoreStats,
-  type WriteFate,
-} from "@mon/store";
+import { blockMs, type Fragment, type Partition, type StoreStats, type WriteFate } from "@mon/store";
 import type { RestoreTarget } from "@mon/store/backup";
+import type { Appender, CompleteStore } from "@mon/store/internal";
 import type { Registry } from "prom-client";
 import { type BackupDocument, type BackupState, saveState } from "./backups/backup-documents.ts";
 import { type BackupCluster, BackupNode } from "./backups/backup-node.ts";

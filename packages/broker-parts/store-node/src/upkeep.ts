@@ -1,5 +1,5 @@
 import type { Logger } from "@mon/runtime";
-import type { Maintenance, VerifyOptions, VerifyResult } from "@mon/store";
+import type { Maintenance, VerifyOptions, VerifyResult } from "@mon/store/internal";
 
 /** How often closed blocks are packed, in milliseconds. */
 const packIntervalMs = 60_000;

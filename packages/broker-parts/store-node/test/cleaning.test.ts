@@ -1,4 +1,4 @@
-import type { CleanResult } from "@mon/redis-store";
+import type { CleanResult } from "@mon/redis-store/internal";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Cleaning } from "../src/cleaning.ts";
 

@@ -6,7 +6,6 @@ import type { Member } from "@mon/cluster";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import { AdminService } from "@mon/proto";
 import { fragmentFromSamples } from "@mon/store";
-import { createStore, Migrations, StoreNode } from "@mon/store-node";
 import { pino } from "pino";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
@@ -14,7 +13,10 @@ import { type RedisDeployment, startDeployment } from "../../../../tools/harness
 import { redisSettings } from "../../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
+import { createStore } from "../src/create-store.ts";
 import type { GraceCluster } from "../src/grace/grace-peers.ts";
+import { Migrations } from "../src/migrations.ts";
+import { StoreNode } from "../src/store-node.ts";
 
 const hour = 3_600_000;
 const day = 24 * hour;

@@ -1,7 +1,8 @@
 import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { removalsOf } from "@mon/backup-storage/internal";
-import { allTime, type Deletion } from "@mon/store";
+import { removalsOf } from "@mon/backup-storage";
+import type { Deletion } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { removalFile } from "../src/backups/removal-file.ts";

@@ -1,4 +1,4 @@
-import type { Maintenance } from "@mon/store";
+import type { Maintenance } from "@mon/store/internal";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Upkeep } from "../src/upkeep.ts";
@@ -35,7 +35,14 @@ function watched(pack: () => Promise<void> = async () => {}, mayDelete = () => t
     calls,
     logged,
     store,
-    upkeep: new Upkeep({ store, retentionMs: () => retentionMs, now: Date.now, expiresData: () => false, mayDelete, logger }),
+    upkeep: new Upkeep({
+      store,
+      retentionMs: () => retentionMs,
+      now: Date.now,
+      expiresData: () => false,
+      mayDelete,
+      logger,
+    }),
   };
 }
 

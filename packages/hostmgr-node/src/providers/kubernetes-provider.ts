@@ -6,8 +6,7 @@ import {
   type V1Scale,
   Watch,
 } from "@kubernetes/client-node";
-import { sleep } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError, sleep } from "@mon/base/internal";
 import { systemClock } from "@mon/base/node";
 import {
   type BrokerProvider,

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, open, readdir, rm, stat } from "node:fs/promises";
 import path from "node:path";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import {
   type BrokerProvider,
   type BrokerRequest,

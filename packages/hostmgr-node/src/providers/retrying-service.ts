@@ -1,6 +1,7 @@
-import { backoffMs, sleep } from "@mon/base";
+import { backoffMs, sleep } from "@mon/base/internal";
 import { systemClock } from "@mon/base/node";
-import { type Clock, ProviderError } from "@mon/hostmgr/scaling";
+import type { Clock } from "@mon/hostmgr/hosts";
+import { ProviderError } from "@mon/hostmgr/scaling";
 import { HostIoError } from "../errors.ts";
 
 /** Timeouts and retries of requests to a service. */

@@ -1,11 +1,11 @@
 import { createHmac } from "node:crypto";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { systemClock } from "@mon/base/node";
-import { textOf } from "@mon/config-file/text";
+import { textOf } from "@mon/config-file/internal";
+import type { Clock } from "@mon/hostmgr/hosts";
 import {
   type BrokerProvider,
   type BrokerRequest,
-  type Clock,
   type InstanceState,
   type ProviderCallOptions,
   ProviderError,

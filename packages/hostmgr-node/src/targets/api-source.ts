@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { pollingSource, type TargetSink, type TargetSource } from "@mon/hostmgr/targets";
 import { type ApiEndpoint, JsonApi } from "./json-api.ts";
 

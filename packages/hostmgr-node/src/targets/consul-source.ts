@@ -1,6 +1,7 @@
-import type { Clock } from "@mon/base";
-import type { Secret } from "@mon/config-file/http";
-import type { Labels, TargetSource } from "@mon/hostmgr/targets";
+import type { Clock } from "@mon/base/internal";
+import type { Secret } from "@mon/config-file/internal";
+import type { Labels } from "@mon/hostmgr/internal";
+import type { TargetSource } from "@mon/hostmgr/targets";
 import { apiSource } from "./api-source.ts";
 import { list, map, number, string, stringMap, struct } from "./decode.ts";
 import { addressLabel, metaLabels } from "./labels.ts";

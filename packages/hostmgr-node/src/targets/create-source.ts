@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { systemClock } from "@mon/base/node";
 import type { TargetSource } from "@mon/hostmgr/targets";
 import { consulSource } from "./consul-source.ts";

@@ -2,7 +2,7 @@
  * Decodes JSON as the Go programs that wrote it would: a missing or null value becomes the zero value of its type, unknown fields are
  * dropped, and a value of another type is an error.
  */
-import { shownKind } from "@mon/config-file";
+import { shownKind } from "@mon/config-file/internal";
 
 /** Checks and converts a parsed value. `name` is its field, for the TypeError that a mismatch throws. */
 export type Decoder<T> = (value: unknown, name?: string) => T;

@@ -1,6 +1,7 @@
 import type { Resolver } from "node:dns/promises";
-import type { Clock, Timer } from "@mon/base";
-import { type Labels, pollingSource, type TargetSource } from "@mon/hostmgr/targets";
+import type { Clock, Timer } from "@mon/base/internal";
+import type { Labels } from "@mon/hostmgr/internal";
+import { pollingSource, type TargetSource } from "@mon/hostmgr/targets";
 import { queryNameServers, resolvConfReader, searchNames } from "@mon/http-client/internal";
 import { addressLabel, metaLabels } from "./labels.ts";
 import type { DnsSourceConfig } from "./source-config.ts";

@@ -1,8 +1,7 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import path from "node:path";
-import { type Clock, sleep } from "@mon/base";
-import { textOf } from "@mon/config-file/text";
-import { yamlValueOf } from "@mon/config-file/yaml";
+import { type Clock, sleep } from "@mon/base/internal";
+import { textOf, yamlValueOf } from "@mon/config-file/internal";
 import type { TargetGroup, TargetSink, TargetSource } from "@mon/hostmgr/targets";
 import { FolderWatch, fileVersionOf } from "../folder-watch.ts";
 import { filePatternOf } from "./file-pattern.ts";

@@ -1,4 +1,4 @@
-import { shownName } from "@mon/config-file";
+import { shownName } from "@mon/config-file/internal";
 import type { TargetGroup } from "@mon/hostmgr/targets";
 import { list, map, optional, string, stringMap, unknown } from "./decode.ts";
 import { addressLabel } from "./labels.ts";

@@ -1,6 +1,6 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { TargetSource } from "@mon/hostmgr/targets";
-import { redactedUrl } from "@mon/http-client";
+import { redactedUrl } from "@mon/http-client/internal";
 import { apiSource } from "./api-source.ts";
 import { decodeGroups } from "./group-list.ts";
 import { readJson } from "./json-api.ts";

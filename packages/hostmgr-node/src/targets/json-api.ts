@@ -1,9 +1,9 @@
 import type { IncomingMessage } from "node:http";
-import type { Clock } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { oneLine } from "@mon/config-file";
-import { textOf } from "@mon/config-file/text";
-import { failureText, HttpClient, type HttpClientConfig, readBody } from "@mon/http-client";
+import type { Clock } from "@mon/base/internal";
+import { InvalidInputError } from "@mon/base/internal";
+import type { HttpClientConfig } from "@mon/config-file/internal";
+import { oneLine, textOf } from "@mon/config-file/internal";
+import { failureText, HttpClient, readBody } from "@mon/http-client/internal";
 import type { Decoder } from "./decode.ts";
 
 /** The limit of a response or JSON file. It holds several hundred thousand targets. */

@@ -1,5 +1,5 @@
-import { formatHostAndPort } from "@mon/base/address";
-import type { Labels } from "@mon/hostmgr/targets";
+import { formatHostAndPort } from "@mon/base/internal";
+import type { Labels } from "@mon/hostmgr/internal";
 
 /**
  * Returns a label `__meta_PREFIX_NAME` for each value that is defined. As in Prometheus, each character of a name other than ASCII letters

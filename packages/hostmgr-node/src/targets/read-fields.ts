@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
+import type { HttpClientConfig } from "@mon/config-file/internal";
 import { ConfigSection, readHttpClientConfig } from "@mon/config-file/internal";
-import type { HttpClientConfig } from "@mon/http-client";
 
 /** Reads a field that must have one of a list of values. */
 export function requiredChoice<const Choice extends string>(

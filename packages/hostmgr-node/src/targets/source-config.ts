@@ -1,4 +1,4 @@
-import type { HttpClientConfig } from "@mon/http-client";
+import type { HttpClientConfig } from "@mon/config-file/internal";
 
 /** Describes a source, like an entry of a `*_sd_configs` list. It is plain data, and may contain secrets. The defaults are Prometheus's. */
 export type TargetSourceConfig =

@@ -1,5 +1,5 @@
 import type { TargetGroup, TargetSink } from "@mon/hostmgr/targets";
-import { failureText } from "@mon/http-client";
+import { failureText } from "@mon/http-client/internal";
 
 /** The groups of a source whose parts fail independently, such as files or DNS names. A part that fails keeps its last groups. */
 export class SourceParts {

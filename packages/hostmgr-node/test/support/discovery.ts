@@ -2,10 +2,11 @@ import { rename, writeFile } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import { systemClock } from "@mon/base/node";
 import { ConfigSection } from "@mon/config-file/internal";
-import { type Labels, TargetDiscovery } from "@mon/hostmgr/targets";
+import type { Labels } from "@mon/hostmgr/internal";
+import { TargetDiscovery } from "@mon/hostmgr/targets";
 import { expect, onTestFinished } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { readTargetSources } from "../../src/internal-target-config.ts";
+import { readTargetSources } from "../../src/targets/read-sources.ts";
 import { createTargetSource, type TargetSourceOptions } from "../../src/targets.ts";
 
 /** Runs an entry of `KIND_sd_configs` until the test ends. Resolves at its first result. */

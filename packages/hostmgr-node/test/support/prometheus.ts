@@ -1,4 +1,4 @@
-import type { Labels } from "@mon/hostmgr/targets";
+import type { Labels } from "@mon/hostmgr/internal";
 import { expect } from "vitest";
 import { freePort } from "../../../../tools/harness/free-port.ts";
 import { Program } from "../../../../tools/harness/program.ts";

@@ -1,6 +1,6 @@
 import { createHmac } from "node:crypto";
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
-import { MemoryProvider } from "@mon/hostmgr/scaling";
+import { MemoryProvider } from "@mon/hostmgr/internal";
 import { httpServer, type TestServer } from "./servers.ts";
 
 /** A request that was received. */

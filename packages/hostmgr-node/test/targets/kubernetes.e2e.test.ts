@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { HttpClient, readBody } from "@mon/http-client";
+import { HttpClient, readBody } from "@mon/http-client/internal";
 import { beforeAll, describe, expect, it } from "vitest";
 import { ApiServer } from "../../../../tools/harness/kubernetes/api-server.ts";
 import { programFolder } from "../../../../tools/harness/programs.ts";

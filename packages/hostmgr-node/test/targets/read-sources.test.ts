@@ -1,6 +1,6 @@
 import { ConfigSection } from "@mon/config-file/internal";
 import { expect, it } from "vitest";
-import { readTargetSources } from "../../src/internal-target-config.ts";
+import { readTargetSources } from "../../src/targets/read-sources.ts";
 
 it("resolves the files that entries name, and records what has no effect", () => {
   const job = ConfigSection.parse(

@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 
 interface Bounds {
   readonly timeoutMs: number;

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@mon/base";
+import type { Clock, Timer } from "@mon/base/internal";
 import { answerWithin } from "./answer-within.ts";
 import { Autoscaler } from "./autoscaler.ts";
 import type { BrokerLoad } from "./broker-load.ts";

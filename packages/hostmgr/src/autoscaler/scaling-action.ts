@@ -1,4 +1,4 @@
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 import type { InstanceState } from "./broker-provider.ts";
 
 /** The progress of creating a broker. */

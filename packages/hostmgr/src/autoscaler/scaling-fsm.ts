@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { asNewerVersion } from "@mon/base";
+import { asNewerVersion } from "@mon/base/internal";
 import { isOver, type ScalingAction } from "./scaling-action.ts";
 import { decodeScalingCommand, type ScalingCommand, scalingCommandVersion } from "./scaling-command.ts";
 import type { ScalingDecision, ScalingPause } from "./scaling-decision.ts";

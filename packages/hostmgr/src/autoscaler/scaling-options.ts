@@ -40,7 +40,7 @@ export interface ScalingOptions {
   readonly inAfterOutMs: number;
 }
 
-export const defaultScalingOptions: ScalingOptions = Object.freeze({
+const defaultScalingOptions: ScalingOptions = Object.freeze({
   minBrokers: 3,
   maxBrokers: 9,
   targetCpu: 0.7,

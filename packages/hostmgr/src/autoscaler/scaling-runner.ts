@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@mon/base";
+import type { Clock, Timer } from "@mon/base/internal";
 import { answerWithin } from "./answer-within.ts";
 import { type BrokerProvider, type BrokerRequest, ProviderError } from "./broker-provider.ts";
 import {

@@ -1,4 +1,4 @@
-import { parseHostAndPort } from "@mon/base/address";
+import { parseHostAndPort } from "@mon/base/internal";
 
 /** Where a cluster keeps what. */
 export interface ClusterLayout {

@@ -1,4 +1,4 @@
-import { findsExpression } from "@mon/regex";
+import { findsExpression } from "@mon/regex/internal";
 import type { CheckSpec, GrpcCheck, HttpCheck } from "./check-spec.ts";
 import type { CheckStatus } from "./check-state.ts";
 import type { GrpcReading, HttpReading, Probes, ScriptReading } from "./probes.ts";

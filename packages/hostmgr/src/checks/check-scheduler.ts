@@ -1,5 +1,4 @@
-import { type Clock, monotonicNow, type Timer } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { type Clock, InvalidInputError, monotonicNow, type Timer } from "@mon/base/internal";
 import { crc32, fmix32 } from "@mon/hashring";
 import type { CheckOutcome } from "./check-outcome.ts";
 import type { CheckResult } from "./check-state.ts";

@@ -1,5 +1,5 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { findsExpression } from "@mon/regex";
+import { InvalidInputError } from "@mon/base/internal";
+import { findsExpression } from "@mon/regex/internal";
 import { RE2JS } from "re2js";
 
 interface CheckBase {
@@ -85,7 +85,7 @@ export interface CheckOrigin {
 }
 
 /** For checks that come over the network, or from a file that allows no scripts. */
-export const withoutScripts: CheckOrigin = Object.freeze({ scriptFolders: Object.freeze([]) });
+const withoutScripts: CheckOrigin = Object.freeze({ scriptFolders: Object.freeze([]) });
 
 const checkIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 const dayMs = 86_400_000;

@@ -1,4 +1,4 @@
-import { type Clock, monotonicNow } from "@mon/base";
+import { type Clock, monotonicNow } from "@mon/base/internal";
 import { type CheckOutcome, runCheck } from "./check-outcome.ts";
 import type { CheckScheduler, ScheduledCheck } from "./check-scheduler.ts";
 import type { CheckSpec } from "./check-spec.ts";

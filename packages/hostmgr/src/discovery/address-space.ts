@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { formatAddress, type IpAddress } from "./ip-address.ts";
 import { type IpRange, isInRange, parseRange, refusalOf } from "./ip-range.ts";
 import { createPermutation } from "./permutation.ts";
@@ -16,7 +16,7 @@ export interface AddressSpaceOptions {
 }
 
 /** The limit of addresses unless {@link AddressSpaceOptions.allowLarge} is set. */
-export const addressesMax = 65_536;
+const addressesMax = 65_536;
 /** The limit of addresses even with `allowLarge`. */
 const addressesLimit = 2 ** 24;
 

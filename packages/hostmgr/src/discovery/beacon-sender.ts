@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@mon/base";
+import type { Clock, Timer } from "@mon/base/internal";
 import { type Beacon, type BeaconKey, encodeBeacon } from "./beacon.ts";
 
 export interface BeaconSenderDeps {

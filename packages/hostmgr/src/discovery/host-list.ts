@@ -1,4 +1,4 @@
-import { parseHostAndPort } from "@mon/base/address";
+import { parseHostAndPort } from "@mon/base/internal";
 import type { HostSighting } from "../registry/host.ts";
 import { hostIdPattern, hostLabelPattern, hostLabelsMax, hostLabelValueMax } from "./host-syntax.ts";
 
@@ -45,18 +45,6 @@ export function readHostList(value: unknown, refusalOf: AddressRefusal = () => u
   reader.read(value);
   const { hosts, problems, problemCount } = reader;
   return { hosts, problems, problemCount };
-}
-
-/**
- * As {@link readHostList}, for a list that must not have any problem.
- *
- * @throws {RangeError} for the first problem
- */
-export function hostListOf(value: unknown): ListedHost[] {
-  const { hosts, problems } = readHostList(value);
-  const [problem] = problems;
-  if (problem !== undefined) throw new RangeError(hostListProblemText(problem));
-  return [...hosts];
 }
 
 /** A problem as one line of text: `[2].targets[0]: expected host:port, got "web-1"`. */

@@ -1,4 +1,4 @@
-import { hostAndPortPattern } from "@mon/base/address";
+import { hostAndPortPattern } from "@mon/base/internal";
 
 /** A host's id. */
 export const hostIdPattern: RegExp = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;

@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { formatAddress, type IpAddress, parseAddress } from "./ip-address.ts";
 
 /** Addresses that share a prefix. */

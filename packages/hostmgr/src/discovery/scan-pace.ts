@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 
 /** Limits for the rate of a scan. */
 export interface ScanPaceOptions {

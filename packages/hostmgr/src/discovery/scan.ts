@@ -1,6 +1,10 @@
-import { type Clock, monotonicNow, type Timer } from "@mon/base";
-import { formatHostAndPort } from "@mon/base/address";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import {
+  type Clock,
+  formatHostAndPort,
+  InvalidInputError,
+  monotonicNow,
+  type Timer,
+} from "@mon/base/internal";
 import { AddressSpace, type AddressSpaceOptions } from "./address-space.ts";
 import {
   type AgentIdentity,

@@ -10,7 +10,7 @@ export interface FlapDampingOptions {
   readonly penaltyMax: number;
 }
 
-export const defaultFlapDampingOptions: FlapDampingOptions = Object.freeze({
+const defaultFlapDampingOptions: FlapDampingOptions = Object.freeze({
   halfLifeMs: 300_000,
   flappingFrom: 4,
   calmBelow: 1,

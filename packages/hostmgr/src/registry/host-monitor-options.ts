@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { CheckSchedulerOptions } from "../checks/check-scheduler.ts";
 import type { CheckSpec } from "../checks/check-spec.ts";
 import type { CheckResult } from "../checks/check-state.ts";

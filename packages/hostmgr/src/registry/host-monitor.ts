@@ -1,4 +1,4 @@
-import type { Timer } from "@mon/base";
+import type { Timer } from "@mon/base/internal";
 import { CheckScheduler, type CheckSchedulerStats } from "../checks/check-scheduler.ts";
 import type { CheckResult } from "../checks/check-state.ts";
 import { HostChecks } from "../checks/host-checks.ts";

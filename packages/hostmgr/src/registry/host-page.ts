@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import type { Host, HostSource, HostState } from "./host.ts";
 
 /** The sort order; equal hosts are sorted by key. */

@@ -11,7 +11,7 @@ export interface HostsCommand {
 
 /** The version of commands that this code writes and reads. */
 export const hostsCommandVersion = 1;
-export const hostsPerCommandMax = 1_000;
+const hostsPerCommandMax = 1_000;
 
 /** Encodes a command as JSON, with one array for each host. */
 export function encodeHostsCommand({ atMs, put, forget }: HostsCommand): Uint8Array {

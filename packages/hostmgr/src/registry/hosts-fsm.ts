@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { asNewerVersion } from "@mon/base";
+import { asNewerVersion } from "@mon/base/internal";
 import { type HostRecord, recordOfRow, rowOf } from "./host-record.ts";
 import { decodeHostsCommand, hostsCommandVersion } from "./hosts-command.ts";
 

@@ -1,4 +1,4 @@
-import { type Clock, monotonicNow } from "@mon/base";
+import { type Clock, monotonicNow } from "@mon/base/internal";
 
 /** A drift of at least this many milliseconds from the monotonic clock counts as a step of the wall clock. */
 const stepMsMin = 1_000;

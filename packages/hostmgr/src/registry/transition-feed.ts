@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import type { RegistryTransition } from "./host-registry.ts";
 
 export type FeedItem =

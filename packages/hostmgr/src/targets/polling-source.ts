@@ -1,4 +1,4 @@
-import { type Clock, sleep } from "@mon/base";
+import { type Clock, sleep } from "@mon/base/internal";
 import { errorText } from "./error-text.ts";
 import type { TargetSink, TargetSource } from "./target-source.ts";
 

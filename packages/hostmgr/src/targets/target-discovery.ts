@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { Backoff, type Clock, sleep } from "@mon/base";
+import { Backoff, type Clock, sleep } from "@mon/base/internal";
 import { errorText } from "./error-text.ts";
 import type { TargetGroup, TargetSink, TargetSource } from "./target-source.ts";
 

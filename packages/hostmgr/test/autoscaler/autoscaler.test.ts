@@ -1,12 +1,12 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { ScalingChange } from "../../src/autoscaler/scaling-decision.ts";
 import {
   Autoscaler,
   type BrokerLoad,
-  type ScalingChange,
   type ScalingObservation,
   type ScalingOptions,
-} from "../../src/index.ts";
+} from "../../src/scaling.ts";
 
 const minute = 60_000;
 

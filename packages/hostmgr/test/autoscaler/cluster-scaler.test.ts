@@ -1,13 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { settle } from "../../../../tools/harness/virtual-clock.ts";
-import {
-  ClusterScaler,
-  type ClusterScalerDeps,
-  type ClusterScalerOptions,
-  isOver,
-  type ScaledBroker,
-} from "../../src/index.ts";
+import type { ScaledBroker } from "../../src/autoscaler/cluster-scaler.ts";
+import { isOver } from "../../src/autoscaler/scaling-action.ts";
+import { ClusterScaler, type ClusterScalerDeps, type ClusterScalerOptions } from "../../src/scaling.ts";
 import { ScaledTestCluster, type TestLead } from "../support/scaling.ts";
 
 const signal = new AbortController().signal;

@@ -1,5 +1,5 @@
+import { MemoryProvider } from "../../src/autoscaler/memory-provider.ts";
 import { providerConformance } from "../../src/conformance.ts";
-import { MemoryProvider } from "../../src/index.ts";
 
 providerConformance("MemoryProvider", async () => {
   const provider = new MemoryProvider(["b1", "b2", "b3"]);

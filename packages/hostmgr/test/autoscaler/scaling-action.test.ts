@@ -1,6 +1,11 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { isOver, type ScalingAction, type ScalingWorld, stepOf } from "../../src/index.ts";
+import {
+  isOver,
+  type ScalingAction,
+  type ScalingWorld,
+  stepOf,
+} from "../../src/autoscaler/scaling-action.ts";
 
 const out: ScalingAction = {
   kind: "out",

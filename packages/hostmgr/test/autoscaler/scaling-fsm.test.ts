@@ -1,13 +1,13 @@
 import type { Entry } from "@mon/raft";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { ScalingAction } from "../../src/autoscaler/scaling-action.ts";
 import {
-  type ScalingAction,
   type ScalingCommand,
   type ScalingDecision,
   ScalingFsm,
   type ScalingState,
-} from "../../src/index.ts";
+} from "../../src/scaling.ts";
 import { entryOf } from "../support/scaling.ts";
 
 const apply = (fsm: ScalingFsm, ...commands: ScalingCommand[]) => fsm.apply(commands.map(entryOf));

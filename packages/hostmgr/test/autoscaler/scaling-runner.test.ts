@@ -1,13 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { settle } from "../../../../tools/harness/virtual-clock.ts";
-import {
-  orphansOf,
-  ProviderError,
-  type ScalingAction,
-  ScalingRunner,
-  type ScalingRunnerDeps,
-} from "../../src/index.ts";
+import { orphansOf } from "../../src/autoscaler/orphans.ts";
+import type { ScalingAction } from "../../src/autoscaler/scaling-action.ts";
+import type { ScalingRunnerDeps } from "../../src/autoscaler/scaling-runner.ts";
+import { ProviderError, ScalingRunner } from "../../src/scaling.ts";
 import { ScaledTestCluster, type TestLead } from "../support/scaling.ts";
 
 const signal = new AbortController().signal;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type Candidate, victimOf } from "../../src/index.ts";
+import { type Candidate, victimOf } from "../../src/autoscaler/victim.ts";
 
 function broker(nodeId: string, more: Partial<Candidate> = {}): Candidate {
   const base = { nodeId, zone: "a", isHealthy: true, isLeader: false, isProtected: false };

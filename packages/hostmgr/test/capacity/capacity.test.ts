@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { headroomOf, layoutOf, machineLossesOf } from "../../src/internal-capacity.ts";
+import { headroomOf } from "../../src/capacity/headroom.ts";
+import { layoutOf, machineLossesOf } from "../../src/capacity/machine-loss.ts";
 
 function layout(copies: number | undefined, machines: Record<string, string>, down = "") {
   const members = Object.entries(machines).map(([nodeId, host]) => ({

@@ -1,14 +1,13 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { settle, VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
+import { nextTurnMs, type ScheduledCheck } from "../../src/checks/check-scheduler.ts";
 import {
   type CheckOutcome,
   type CheckResult,
   CheckScheduler,
   type CheckSchedulerOptions,
-  nextTurnMs,
-  type ScheduledCheck,
-} from "../../src/index.ts";
+} from "../../src/hosts.ts";
 
 const passing: CheckOutcome = { status: "passing", output: "" };
 

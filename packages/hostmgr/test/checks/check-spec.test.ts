@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CapturedOutput, type CheckInput, resolveCheck } from "../../src/index.ts";
+import { CapturedOutput } from "../../src/checks/captured-output.ts";
+import { type CheckInput, resolveCheck } from "../../src/hosts.ts";
 
 describe("a configured check", () => {
   it("gets the defaults", () => {

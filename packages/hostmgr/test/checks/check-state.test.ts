@@ -1,6 +1,12 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { afterResult, type CheckState, type CheckStatus, newCheck, worstStatus } from "../../src/index.ts";
+import {
+  afterResult,
+  type CheckState,
+  type CheckStatus,
+  newCheck,
+  worstStatus,
+} from "../../src/checks/check-state.ts";
 
 function run(statuses: readonly CheckStatus[], thresholds = { successes: 2, failures: 3 }): CheckState {
   return statuses.reduce(

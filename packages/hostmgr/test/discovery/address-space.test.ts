@@ -1,18 +1,17 @@
 import { isIP } from "node:net";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { AddressSpace } from "../../src/discovery/address-space.ts";
+import { formatAddress, parseAddress } from "../../src/discovery/ip-address.ts";
 import {
-  AddressSpace,
-  createPermutation,
-  formatAddress,
   formatRange,
   isInRange,
   overlaps,
-  parseAddress,
   parseRange,
   rangeRefusalOf,
   refusalOf,
-} from "../../src/index.ts";
+} from "../../src/discovery/ip-range.ts";
+import { createPermutation } from "../../src/discovery/permutation.ts";
 
 describe("an address", () => {
   it("is parsed as Node.js does, and formatted by RFC 5952", () => {

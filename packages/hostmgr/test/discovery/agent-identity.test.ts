@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type AgentIdentity, identityOf, judgeIdentity } from "../../src/index.ts";
+import { type AgentIdentity, identityOf, judgeIdentity } from "../../src/discovery/agent-identity.ts";
 
 const agent: AgentIdentity = {
   agent: "mon-agent",

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { BeaconReader, BeaconSender, beaconKeyOf } from "../../src/index.ts";
+import { BeaconReader, BeaconSender, beaconKeyOf } from "../../src/hosts.ts";
 
 it("sends three beacons a second apart, then one every 24 to 36 s, each with a new nonce", async () => {
   const clock = new VirtualClock();

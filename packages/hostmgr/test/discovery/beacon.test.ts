@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type Beacon, BeaconReader, beaconBytesMax, beaconKeyOf, encodeBeacon } from "../../src/index.ts";
+import { beaconBytesMax, encodeBeacon } from "../../src/discovery/beacon.ts";
+import { type Beacon, BeaconReader, beaconKeyOf } from "../../src/hosts.ts";
 
 const key = beaconKeyOf("a secret of the group");
 const beacon: Beacon = { role: "agent", id: "web-1", clusterId: "c-1", port: 7410, version: "0.1.0" };

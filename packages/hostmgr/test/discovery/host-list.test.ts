@@ -1,6 +1,14 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { HostList, HostRegistry, hostListOf, hostListProblemText, readHostList } from "../../src/index.ts";
+import { HostList, hostListProblemText } from "../../src/discovery/host-list.ts";
+import { HostRegistry, readHostList } from "../../src/hosts.ts";
+
+/** Reads a list, and throws its first problem. */
+function hostListOf(value: unknown) {
+  const { hosts, problems } = readHostList(value);
+  if (problems[0] !== undefined) throw new RangeError(hostListProblemText(problems[0]));
+  return hosts;
+}
 
 describe("a list of hosts", () => {
   it("names hosts by id, by address, or by targets with labels in common", () => {

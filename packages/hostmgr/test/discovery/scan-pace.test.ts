@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type ProbeOutcome, ScanPace, type ScanPaceOptions } from "../../src/index.ts";
+import { type ProbeOutcome, ScanPace, type ScanPaceOptions } from "../../src/discovery/scan-pace.ts";
 
 /** Probes as fast as the pace allows, in virtual time. @returns when each began, and how many were under way at most */
 function run(

@@ -1,13 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import {
-  type ProbeOutcome,
-  Scan,
-  type ScanDialer,
-  type ScanFinding,
-  type ScanOptions,
-} from "../../src/index.ts";
+import type { ProbeOutcome } from "../../src/discovery/scan-pace.ts";
+import { Scan, type ScanDialer, type ScanFinding, type ScanOptions } from "../../src/hosts.ts";
 
 /** A network in which addresses do what they are told. */
 class Network implements ScanDialer {

@@ -1,6 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { encodeHostsCommand, type FeedItem, type HostMonitor, recordOf } from "../../src/index.ts";
+import { encodeHostsCommand, type HostMonitor } from "../../src/hosts.ts";
+import { recordOf } from "../../src/registry/host-record.ts";
+import type { FeedItem } from "../../src/registry/transition-feed.ts";
 import { Brokers } from "../support/brokers.ts";
 
 const round = 30_000;

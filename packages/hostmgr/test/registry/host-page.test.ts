@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type Host, type HostOrder, type HostQuery, HostRegistry, pageOf } from "../../src/index.ts";
+import { type Host, type HostQuery, HostRegistry } from "../../src/hosts.ts";
+import { type HostOrder, pageOf } from "../../src/registry/host-page.ts";
 
 /** 40 hosts: every third is down, every fifth in maintenance. */
 function hosts(): Host[] {

@@ -1,6 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type CheckStatus, HostRegistry, type HostSighting, type HostSource } from "../../src/index.ts";
+import type { CheckStatus } from "../../src/checks/check-state.ts";
+import { HostRegistry, type HostSighting } from "../../src/hosts.ts";
+import type { HostSource } from "../../src/registry/host.ts";
 
 const day = 86_400_000;
 

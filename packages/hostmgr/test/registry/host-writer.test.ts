@@ -1,14 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import {
-  encodeHostsCommand,
-  FlapDamping,
-  HostRegistry,
-  type HostsCommand,
-  HostsFsm,
-  HostWriter,
-  type HostWriterOptions,
-} from "../../src/index.ts";
+import { encodeHostsCommand, HostRegistry, type HostsCommand, HostsFsm } from "../../src/hosts.ts";
+import { FlapDamping } from "../../src/registry/flap-damping.ts";
+import { HostWriter, type HostWriterOptions } from "../../src/registry/host-writer.ts";
 
 const minute = 60_000;
 

@@ -6,7 +6,7 @@ import {
   type HostState,
   type HostsCommand,
   HostsFsm,
-} from "../../src/index.ts";
+} from "../../src/hosts.ts";
 
 const record = (key: string, more: Partial<HostRecord> = {}): HostRecord => ({
   key,

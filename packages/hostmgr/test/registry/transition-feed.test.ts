@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type FeedItem, type RegistryTransition, TransitionFeed } from "../../src/index.ts";
+import type { RegistryTransition } from "../../src/hosts.ts";
+import { type FeedItem, TransitionFeed } from "../../src/registry/transition-feed.ts";
 
 const transition = (seq: number, key = "a"): RegistryTransition => ({
   seq,

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { type Host, HostRegistry, outagesOf } from "../../src/index.ts";
+import { type Host, HostRegistry, outagesOf } from "../../src/hosts.ts";
 
 const minute = 60_000;
 

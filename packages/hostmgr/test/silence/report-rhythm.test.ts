@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { ReportRhythm } from "../../src/index.ts";
+import { ReportRhythm } from "../../src/silence/report-rhythm.ts";
 
 const interval = fc.integer({ min: 1_000, max: 300_000 });
 const noise = fc.double({ min: -1, max: 1, noNaN: true });

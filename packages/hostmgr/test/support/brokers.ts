@@ -1,17 +1,17 @@
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
+import type { Confirmer } from "../../src/checks/second-opinion.ts";
 import {
   type CheckSpec,
-  type Confirmer,
   encodeHostsCommand,
   type Host,
-  type HostHandover,
   HostMonitor,
   type HostMonitorOptions,
   HostsFsm,
-  type OwnerOf,
   type Probes,
   resolveCheck,
-} from "../../src/index.ts";
+} from "../../src/hosts.ts";
+import type { OwnerOf } from "../../src/registry/host-share.ts";
+import type { HostHandover } from "../../src/registry/takeover.ts";
 
 /** A broker of {@link Brokers}. */
 export interface Broker {

@@ -1,6 +1,6 @@
 import { createRandom } from "../../../../tools/bench/random.ts";
 import { settle } from "../../../../tools/harness/virtual-clock.ts";
-import { type CheckSpec, type HostsCommand, type Probes, resolveCheck } from "../../src/index.ts";
+import { type CheckSpec, type HostsCommand, type Probes, resolveCheck } from "../../src/hosts.ts";
 import { type Fault, SimulatedBroker } from "./simulated-broker.ts";
 
 export interface FleetScenario {

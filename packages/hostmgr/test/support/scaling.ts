@@ -1,17 +1,15 @@
 import type { Entry } from "@mon/raft";
 import { settle, VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
+import { MemoryProvider } from "../../src/autoscaler/memory-provider.ts";
+import type { KnownBrokers } from "../../src/autoscaler/orphans.ts";
+import { isOver, type ScalingAction, type ScalingWorld } from "../../src/autoscaler/scaling-action.ts";
 import {
   type BrokerProvider,
   encodeScalingCommand,
-  isOver,
-  type KnownBrokers,
-  MemoryProvider,
-  type ScalingAction,
   type ScalingCommand,
   ScalingFsm,
   type ScalingMembers,
-  type ScalingWorld,
-} from "../../src/index.ts";
+} from "../../src/scaling.ts";
 
 /** A command as a log holds it. */
 export function entryOf(command: ScalingCommand): Entry {

@@ -5,8 +5,8 @@ import {
   type HostMonitorDeps,
   type HostsCommand,
   HostsFsm,
-  type KeptRhythm,
-} from "../../src/index.ts";
+} from "../../src/hosts.ts";
+import type { KeptRhythm } from "../../src/silence/report-deadlines.ts";
 
 /** What can happen to a broker. In a `split` it loses only its peers, and when it is `cut` off, its hosts too. */
 export type Fault = "stall" | "restart" | "split" | "cut";

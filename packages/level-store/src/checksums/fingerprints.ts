@@ -1,4 +1,5 @@
-import { blockMs, type Expiry, type Partition } from "@mon/store";
+import { blockMs, type Partition } from "@mon/store";
+import type { Expiry } from "@mon/store/internal";
 import { type ChecksumRequest, unknownChecksum } from "@mon/store/internal";
 import { hourOf } from "../segments/format.ts";
 

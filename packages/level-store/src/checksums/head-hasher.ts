@@ -1,5 +1,5 @@
 import { blockStart } from "@mon/store";
-import type { Hash64 } from "@mon/store/driver";
+import type { Hash64 } from "@mon/store/internal";
 import type { Row } from "../head/entries.ts";
 import type { HostIndex } from "../head/host-index.ts";
 import { type SeriesList, targetLabelsAt } from "../head/series-lists.ts";

@@ -1,4 +1,4 @@
-import { decodeColumn } from "@mon/store/driver";
+import { decodeColumn } from "@mon/store/internal";
 import type { Page } from "../segments/page.ts";
 import type { SampleSum } from "./sample-sum.ts";
 

@@ -1,4 +1,4 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { blockMs, type SeriesSelector, StoreError } from "@mon/store";
 import { type ChecksumRequest, unknownChecksum } from "@mon/store/internal";
 import type { Head } from "../head/head.ts";

@@ -1,4 +1,4 @@
-import { type Hash64, murmur3 } from "@mon/store/driver";
+import { type Hash64, murmur3 } from "@mon/store/internal";
 import { hourOf } from "../segments/format.ts";
 import type { SeriesPart } from "../segments/series-parts.ts";
 

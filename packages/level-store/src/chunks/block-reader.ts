@@ -1,13 +1,12 @@
 import {
   type Chunk,
-  mergeColumns,
   type Series,
   type SeriesColumn,
   StoreError,
   seriesKey,
   type TimeRange,
 } from "@mon/store";
-import { ColumnBuilder } from "@mon/store/driver";
+import { ColumnBuilder, mergeColumns } from "@mon/store/internal";
 import type { FragmentList } from "../head/fragment-list.ts";
 import type { HostSegments } from "../query/host-segments.ts";
 import { firstFrom } from "./block-walk.ts";

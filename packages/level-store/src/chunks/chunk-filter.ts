@@ -1,5 +1,5 @@
 import { blockMs, compileMatchers, type Partition, type SeriesSelector, type TimeRange } from "@mon/store";
-import { hostHash } from "@mon/store/driver";
+import { hostHash } from "@mon/store/internal";
 
 /** The filter has 2²³ bits, which is 1 MiB. After 100,000 partitions were added, about 1 % of the others are false positives. */
 const bitsLog2 = 23;

@@ -1,4 +1,5 @@
-import { type EncodedChunk, encodeChunk, type Partition, type SeriesColumn } from "@mon/store";
+import { encodeChunk, type Partition, type SeriesColumn } from "@mon/store";
+import type { EncodedChunk } from "@mon/store/internal";
 import { getInteger, putInteger, space, viewOf } from "../database/key.ts";
 import { sealed } from "../database/record.ts";
 import { chunkKey } from "./chunk-key.ts";

@@ -1,5 +1,5 @@
 /** Selects series while LevelDB has chunks: before a directory is converted, and after chunks came from another store. */
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import {
   blockMs,
   compileMatchers,
@@ -8,11 +8,9 @@ import {
   type ReadRequest,
   type SampleSelector,
   type SeriesSelector,
-  type SeriesTarget,
-  selectByHost,
   seriesKey,
 } from "@mon/store";
-import { RunJoiner } from "@mon/store/driver";
+import { RunJoiner, type SeriesTarget, selectByHost } from "@mon/store/internal";
 import type { Snapshot } from "../database/database.ts";
 import { maxInstantMs } from "../database/key.ts";
 import { FragmentList, nowhere } from "../head/fragment-list.ts";

@@ -1,4 +1,4 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { ColumnSlice, ReadRequest } from "@mon/store";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { Database, Snapshot } from "../database/database.ts";

@@ -1,7 +1,7 @@
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { restrictDirectory } from "@mon/base/internal";
-import { DirectoryLock } from "@mon/level-directory";
+import { restrictDirectory } from "@mon/base/node";
+import { DirectoryLock } from "@mon/level-directory/internal";
 import { Level } from "level";
 import { failureOf, isCorruption, lockFailure } from "../failure.ts";
 import type { LevelStoreOptions } from "../options.ts";

@@ -1,9 +1,8 @@
 import { constants } from "node:fs";
 import { copyFile, mkdir, open } from "node:fs/promises";
 import { join } from "node:path";
-import { replaceFile } from "@mon/base/internal";
-import { syncDirectory } from "@mon/base/node";
-import { levelFiles } from "@mon/level-directory";
+import { replaceFile, syncDirectory } from "@mon/base/node";
+import { levelFiles } from "@mon/level-directory/internal";
 import {
   currentManifest,
   encodeManifest,
@@ -15,7 +14,7 @@ import {
   remainsOf,
   type TableEntry,
   tableName,
-} from "@mon/leveldb-check";
+} from "@mon/leveldb-check/internal";
 import { StoreError } from "@mon/store";
 import { Level } from "level";
 import { examineTable, isOfChunks, type TableReport } from "./table-examination.ts";

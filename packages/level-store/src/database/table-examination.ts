@@ -10,7 +10,7 @@ import {
   type TableEntry,
   type TableStructure,
   userKey,
-} from "@mon/leveldb-check";
+} from "@mon/leveldb-check/internal";
 import { blockMs } from "@mon/store";
 import type { Loss } from "./damage.ts";
 import { getInteger, maxInstantMs, space, viewOf } from "./key.ts";

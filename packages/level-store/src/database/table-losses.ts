@@ -1,7 +1,7 @@
 import { constants } from "node:fs";
 import { copyFile, link, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { replaceFile } from "@mon/base/internal";
+import { replaceFile } from "@mon/base/node";
 import type { Loss } from "./damage.ts";
 import { maxInstantMs } from "./key.ts";
 import { jsonOfPayload, jsonPayload, sealed, unseal } from "./record.ts";

@@ -1,14 +1,16 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { allTime, type Deletion, type LatestSample, type Series, type SeriesSelector } from "@mon/store";
+import type { Deletion, Series, SeriesSelector } from "@mon/store";
 import {
+  allTime,
   DeletionFilter,
   type HostArchive,
   type HostState,
   hostsOfDeletion,
+  type LatestSample,
   readLastValues,
   selectSeriesInTurns,
   seriesWithDeletedLastValue,
-} from "@mon/store/driver";
+} from "@mon/store/internal";
 import type { Batch } from "../database/batch.ts";
 import { hostKey, space } from "../database/key.ts";
 import { catalogueKey, encodeHostState } from "../hosts/host-record.ts";

@@ -1,5 +1,5 @@
 import type { Deletion } from "@mon/store";
-import type { DeleteMark } from "@mon/store/driver";
+import type { DeleteMark } from "@mon/store/internal";
 import type { Batch } from "../database/batch.ts";
 import { singleKey, space } from "../database/key.ts";
 import { jsonPayload } from "../database/record.ts";

@@ -1,5 +1,5 @@
-import { allTime, type Deletion, StoreError } from "@mon/store";
-import { type DeleteMark, DeletionFilter } from "@mon/store/driver";
+import { type Deletion, StoreError } from "@mon/store";
+import { allTime, type DeleteMark, DeletionFilter } from "@mon/store/internal";
 import type { Batch } from "../database/batch.ts";
 import type { Merger } from "../merge/merger.ts";
 import { Search } from "../query/search.ts";

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Expiry, Series } from "@mon/store";
-import type { HostState } from "@mon/store/driver";
+import type { Series } from "@mon/store";
+import type { Expiry, HostState } from "@mon/store/internal";
 import { applyUpdate, type HostUpdate, withLoadedHosts } from "../deletes/catalogue-update.ts";
 import type { TrimDeps } from "../trim.ts";
 

@@ -1,5 +1,5 @@
-import { Chunk, type Expiry, encodeChunk } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import { Chunk, encodeChunk } from "@mon/store";
+import type { Expiry, Piece } from "@mon/store/internal";
 
 /**
  * Returns what is left of a piece from another store, or undefined if all of it has expired. That store may still be in a grace period,

@@ -3,7 +3,8 @@
  * which says that these cutoffs need no more tests.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Expiry, Kind, StoreError } from "@mon/store";
+import { Kind, StoreError } from "@mon/store";
+import type { Expiry } from "@mon/store/internal";
 import { rangeOfSegment, type SegmentInfo } from "../segments/format.ts";
 import type { SegmentFile } from "../segments/segment-file.ts";
 import { seriesOf } from "../segments/series-parts.ts";

@@ -1,5 +1,4 @@
-import { allTime, type Expiry, type TrimResult } from "@mon/store";
-import { TimeBudget } from "@mon/store/internal";
+import { allTime, type Expiry, TimeBudget, type TrimResult } from "@mon/store/internal";
 import type { KnownLosses } from "../database/known-losses.ts";
 import type { Merger } from "../merge/merger.ts";
 import { type RecountDeps, type Removed, recount } from "../retirement/recount.ts";

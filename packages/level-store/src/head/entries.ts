@@ -1,4 +1,5 @@
-import type { FragmentColumns, Kind } from "@mon/store";
+import type { Kind } from "@mon/store";
+import type { FragmentColumns } from "@mon/store/internal";
 import type { JournalMemory } from "../journal/referenced-samples.ts";
 
 /** The entries of a generation; see `Generation`. */

@@ -1,6 +1,5 @@
 /** The journal stores samples report by report. These functions copy them out series by series. */
-import { compareBits } from "@mon/store";
-import { ascendingEnd } from "@mon/store/internal";
+import { ascendingEnd, compareBits } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { Samples } from "../segments/page.ts";
 import type { HeadSelection, Row } from "./entries.ts";

@@ -3,7 +3,7 @@
  * It is built when it is needed, so that acknowledgements never wait for it.
  */
 
-import { type Catalogue, type Layout, Layouts } from "@mon/store/driver";
+import { type Catalogue, type Layout, Layouts } from "@mon/store/internal";
 import { viewOf } from "../database/key.ts";
 import { definitionPositions, definitionsOf, runsOf, type SampleRun } from "../journal/referenced-samples.ts";
 import { isReferenced, placeNumbers } from "../journal/written-fragment.ts";

@@ -1,4 +1,4 @@
-import type { Layout } from "@mon/store/driver";
+import type { Layout } from "@mon/store/internal";
 import type { RecordBuffer } from "../journal/buffer-pool.ts";
 import type { JournalFile } from "../journal/journal-file.ts";
 import { definedBytesAt, definedSeriesAt } from "../journal/referenced-samples.ts";

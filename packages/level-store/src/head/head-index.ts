@@ -1,5 +1,5 @@
 import type { Kind, Series, TimeRange } from "@mon/store";
-import type { Catalogue } from "@mon/store/driver";
+import type { Catalogue } from "@mon/store/internal";
 import { HeadHasher } from "../checksums/head-hasher.ts";
 import type { SampleSum } from "../checksums/sample-sum.ts";
 import type { PartFilter } from "../query/part-filter.ts";

@@ -1,5 +1,5 @@
 import { blockMs, type TimeRange } from "@mon/store";
-import type { Catalogue } from "@mon/store/driver";
+import type { Catalogue } from "@mon/store/internal";
 import type { RecordBuffer } from "../journal/buffer-pool.ts";
 import { generationSpan } from "../journal/referenced-samples.ts";
 import { fragmentAt, placeNumbers, putPlace } from "../journal/written-fragment.ts";

@@ -1,6 +1,5 @@
 import type { Fragment } from "@mon/store";
-import { Layouts, type SampleSlots } from "@mon/store/driver";
-import { SlotFragment } from "@mon/store/internal";
+import { Layouts, type SampleSlots, SlotFragment } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { viewOf } from "../database/key.ts";
 import type { BufferPool, RecordBuffer } from "../journal/buffer-pool.ts";

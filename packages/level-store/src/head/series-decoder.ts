@@ -1,5 +1,5 @@
 import { decodeSamples, type Kind, type Label, type Series } from "@mon/store";
-import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
+import { fieldEnd, tag, varintEnd } from "@mon/store/internal";
 import { ByteTable } from "../segments/byte-table.ts";
 
 /** The approximate memory of a series or of an array of labels, and of a label without its text. */

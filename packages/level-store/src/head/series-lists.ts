@@ -1,5 +1,5 @@
 import { decodeSamples, type Kind, type Label, type Series } from "@mon/store";
-import { type Catalogue, fieldEnd, type SampleSlots, tag, varintEnd } from "@mon/store/driver";
+import { type Catalogue, fieldEnd, type SampleSlots, tag, varintEnd } from "@mon/store/internal";
 import { viewOf } from "../database/key.ts";
 import { PartNumbers, partOf, targetLabels } from "../segments/series-parts.ts";
 import { SeriesDecoder } from "./series-decoder.ts";

@@ -1,10 +1,8 @@
 import {
   compareSamples,
   decodeSamples,
-  encodeSamples,
   type Kind,
   type Label,
-  type LatestSample,
   type Sample,
   type Series,
   type SeriesColumn,
@@ -13,14 +11,19 @@ import {
 import {
   beginsWithInstance,
   type Catalogue,
+  encodeSamples,
   endsSeries,
   type HostOutline,
   type HostState,
   hasInstance,
+  isOldEnough,
+  type LatestSample,
   lastSampleOf,
+  type RetiredOutline,
+  RetiredSeries,
+  type RetirementAges,
   type SeriesCounts,
-} from "@mon/store/driver";
-import { isOldEnough, type RetiredOutline, RetiredSeries, type RetirementAges } from "@mon/store/internal";
+} from "@mon/store/internal";
 import { getInteger, hostKey, putInteger, space, viewOf } from "../database/key.ts";
 import { jsonOfPayload, jsonPayload } from "../database/record.ts";
 import { free } from "../memory.ts";

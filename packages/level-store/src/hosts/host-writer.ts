@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { seriesKey } from "@mon/store";
-import type { Catalogue, HostRecords } from "@mon/store/driver";
+import type { Catalogue, HostRecords } from "@mon/store/internal";
 import type { Batch } from "../database/batch.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import { hostKey, space } from "../database/key.ts";

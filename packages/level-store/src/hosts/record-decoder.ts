@@ -1,5 +1,5 @@
 import { decodeSamples, type Label, type Sample } from "@mon/store";
-import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
+import { fieldEnd, tag, varintEnd } from "@mon/store/internal";
 import { ByteTable } from "../segments/byte-table.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { Catalogue, type HostArchive, type HostState, type StoredSeries } from "@mon/store/driver";
+import { Catalogue, type HostArchive, type HostState, type StoredSeries } from "@mon/store/internal";
 import type { Database, Entry } from "../database/database.ts";
 import { hostKey, hostOfKey, space } from "../database/key.ts";
 import { jsonOfPayload, unseal } from "../database/record.ts";

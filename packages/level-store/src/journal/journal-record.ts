@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { Layouts } from "@mon/store/driver";
+import type { Layouts } from "@mon/store/internal";
 import type { RecordBuffer } from "./buffer-pool.ts";
 import { referencesEnd } from "./referenced-samples.ts";
 import type { InstantRange } from "./sequence-record.ts";

@@ -1,5 +1,5 @@
 import { type Fragment, StoreError } from "@mon/store";
-import type { Layout, SampleSlots, ValueLocation } from "@mon/store/driver";
+import type { Layout, SampleSlots, ValueLocation } from "@mon/store/internal";
 import { sizeOfSamples } from "@mon/store/internal";
 import type { DiskProgress } from "../disk-progress.ts";
 import { failureOf } from "../failure.ts";

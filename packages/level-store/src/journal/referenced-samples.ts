@@ -7,8 +7,8 @@
  * their position in the file, their size and their count.
  */
 
-import { Memory } from "@mon/base";
-import { copySample, fieldEnd, type SampleSlots } from "@mon/store/driver";
+import { Memory } from "@mon/base/internal";
+import { copySample, fieldEnd, type SampleSlots } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { viewOf } from "../database/key.ts";
 import type { RecordBuffer } from "./buffer-pool.ts";

@@ -1,4 +1,4 @@
-import type { SampleSlots, SeriesDictionary } from "@mon/store/driver";
+import type { SampleSlots, SeriesDictionary } from "@mon/store/internal";
 import { allocateSlots } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { WriterHost } from "../write/writer-host.ts";

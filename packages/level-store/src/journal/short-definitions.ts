@@ -6,8 +6,8 @@
  * to the whole definition: a u8 count and that many literal bytes, then the u16 distance back from the start of the field and the u8
  * length of the bytes to copy.
  */
-import { copyBytes, Memory } from "@mon/base";
-import { commonPrefixLength, fieldEnd, varintEnd } from "@mon/store/driver";
+import { copyBytes, Memory } from "@mon/base/internal";
+import { commonPrefixLength, fieldEnd, varintEnd } from "@mon/store/internal";
 
 const shortTag = 0x02;
 /** The tag and the length, which always fits one byte. */

@@ -2,7 +2,7 @@
  * The journal form of a fragment's columns. They follow its first row, which is written as references. A u32 gives the number of rows.
  * From the next multiple of 8 on come the timestamps and then the values, column by column, as f64.
  */
-import type { FragmentColumns } from "@mon/store";
+import type { FragmentColumns } from "@mon/store/internal";
 import type { RecordBuffer } from "./buffer-pool.ts";
 import { referencesEnd } from "./referenced-samples.ts";
 

@@ -1,5 +1,4 @@
-import { Layouts } from "@mon/store/driver";
-import { rowBytesOf } from "@mon/store/internal";
+import { Layouts, rowBytesOf } from "@mon/store/internal";
 import { viewOf } from "../database/key.ts";
 import { fragmentOf, type JournalMemory } from "./referenced-samples.ts";
 import { columnsAt } from "./written-columns.ts";

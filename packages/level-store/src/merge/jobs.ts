@@ -1,7 +1,8 @@
 /** The jobs that write segments. They run in a worker thread. */
 
 import { syncDirectory } from "@mon/base/node";
-import { mergeColumns, type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
+import { type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
+import { mergeColumns } from "@mon/store/internal";
 import { type JoinedRecords, recordsOf } from "../chunks/joined-records.ts";
 import { storedChunk } from "../chunks/stored-chunk.ts";
 import { type ClosedGeneration, hostsOfGeneration } from "../head/closed-generation.ts";

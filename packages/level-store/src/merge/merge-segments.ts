@@ -1,5 +1,5 @@
-import { type Deletion, Expiry, type ExpiryData, StoreError } from "@mon/store";
-import { ByteWriter, writeColumn } from "@mon/store/driver";
+import { type Deletion, StoreError } from "@mon/store";
+import { ByteWriter, Expiry, type ExpiryData, writeColumn } from "@mon/store/internal";
 import { checksumBytes, type SegmentInfo, segmentDamage } from "../segments/format.ts";
 import {
   type BlockTimes,

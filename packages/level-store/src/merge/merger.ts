@@ -1,13 +1,7 @@
 import { statfs } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import {
-  blockMs,
-  type Expiry,
-  type PackResult,
-  type Partition,
-  StoreError,
-  type TimeRange,
-} from "@mon/store";
+import { blockMs, type Partition, StoreError, type TimeRange } from "@mon/store";
+import type { Expiry, PackResult } from "@mon/store/internal";
 import { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { allChunks, firstKeyOfBlock, isSamePartition, noteKeyOf, rangeOfEnded } from "../chunks/chunk-key.ts";
 import { joinOwn } from "../chunks/stored-block.ts";

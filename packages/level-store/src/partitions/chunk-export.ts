@@ -1,4 +1,4 @@
-import { nextBackgroundTurn } from "@mon/base/internal";
+import { nextBackgroundTurn } from "@mon/base/node";
 import { encodeChunk, type Partition, type SampleSelector } from "@mon/store";
 import { chunksOfFragments, splitForChunks } from "@mon/store/internal";
 import { joinOwn } from "../chunks/stored-block.ts";

@@ -1,5 +1,5 @@
 import { Chunk, type Partition, StoreError } from "@mon/store";
-import type { Catalogue, HostRecords, Piece } from "@mon/store/driver";
+import type { Catalogue, HostRecords, Piece } from "@mon/store/internal";
 import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { chunkKey, noteKeyOf } from "../chunks/chunk-key.ts";
 import { encodeUnpacked } from "../chunks/chunk-records.ts";

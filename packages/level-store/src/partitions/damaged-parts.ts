@@ -1,5 +1,5 @@
-import { blockMs, type Loss, type TimeRange } from "@mon/store";
-import type { DamagedPart } from "@mon/store/driver";
+import { blockMs, type TimeRange } from "@mon/store";
+import type { DamagedPart, Loss } from "@mon/store/internal";
 import { listedHosts, lossId } from "@mon/store/internal";
 import type { Contents } from "../contents.ts";
 import { type Loss as DatabaseLoss, describeLoss } from "../database/damage.ts";

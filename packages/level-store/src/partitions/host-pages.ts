@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type SeriesColumn, seriesKey } from "@mon/store";
-import { chunkFromEncoded, decodeColumn, type Piece } from "@mon/store/driver";
+import { chunkFromEncoded, decodeColumn, type Piece } from "@mon/store/internal";
 import type { FoundHost } from "../query/findings.ts";
 import { bytesAt, type FoundExtent } from "../query/found-extents.ts";
 import { pieceMax } from "../query/host-segments.ts";

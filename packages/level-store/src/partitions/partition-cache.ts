@@ -1,5 +1,5 @@
-import { blockStart, type Expiry, FoldedSum, type Partition } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import { blockStart, FoldedSum, type Partition } from "@mon/store";
+import type { Expiry, Piece } from "@mon/store/internal";
 import type { Search } from "../query/search.ts";
 import { FifoCache } from "../segments/fifo-cache.ts";
 import { hourOf, rangeOfWindow } from "../segments/format.ts";

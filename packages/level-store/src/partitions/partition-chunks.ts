@@ -1,5 +1,5 @@
 import type { Partition } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import type { Piece } from "@mon/store/internal";
 import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { noteKeyOf, parseChunkKey, partitionRange } from "../chunks/chunk-key.ts";
 import { decodeUnpacked } from "../chunks/chunk-records.ts";

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { nextBackgroundTurn } from "@mon/base/internal";
+import { nextBackgroundTurn } from "@mon/base/node";
 import { blockStart, type Fragment, fragmentId, type Partition, type TimeRange } from "@mon/store";
-import { fragmentsOfColumns, murmur3, type Piece } from "@mon/store/driver";
+import { fragmentsOfColumns, murmur3, type Piece } from "@mon/store/internal";
 import { readBlock } from "../chunks/block-reader.ts";
 import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import type { JoinedRecords } from "../chunks/joined-records.ts";

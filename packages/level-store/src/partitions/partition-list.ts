@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { blockMs, type Partition } from "@mon/store";
-import { comparePartitions } from "@mon/store/driver";
+import { comparePartitions } from "@mon/store/internal";
 import { firstKeyAfterPartition, parseChunkKey, partitionRange } from "../chunks/chunk-key.ts";
 import type { Database, Snapshot } from "../database/database.ts";
 import { endOfSpace, singleKey, space } from "../database/key.ts";

@@ -1,5 +1,5 @@
 import { fragmentId, type Partition, StoreError } from "@mon/store";
-import { ColumnBuilder, type PieceName } from "@mon/store/driver";
+import { ColumnBuilder, type PieceName } from "@mon/store/internal";
 import { noteKeyOf } from "../chunks/chunk-key.ts";
 import { chunkRecords } from "../chunks/chunk-records.ts";
 import { joinOwn } from "../chunks/stored-block.ts";

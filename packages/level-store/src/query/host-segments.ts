@@ -1,5 +1,5 @@
 import { encodeChunk, type Series, type SeriesColumn, seriesKey, type TimeRange } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import type { Piece } from "@mon/store/internal";
 import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";

@@ -1,4 +1,4 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { PartFilter } from "./part-filter.ts";
 
 /** The work between two turns of the event loop, where examining one extent counts 1. It takes about a millisecond. */

@@ -1,12 +1,6 @@
-import {
-  type Condition,
-  compileMatchers,
-  Kind,
-  type Label,
-  type SeriesSelector,
-  type SeriesSubset,
-} from "@mon/store";
-import { isInSubset } from "@mon/store/driver";
+import { compileMatchers, Kind, type Label, type SeriesSelector } from "@mon/store";
+import type { Condition, SeriesSubset } from "@mon/store/internal";
+import { isInSubset } from "@mon/store/internal";
 import { type SeriesPart, type Shape, targetLabels } from "../segments/series-parts.ts";
 
 export interface ShardedSelector extends SeriesSelector {

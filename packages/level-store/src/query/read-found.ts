@@ -1,7 +1,6 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { blockMs, type HostRuns, type SampleSelector, type SeriesRun, type TimeRange } from "@mon/store";
-import { isInSubset } from "@mon/store/driver";
-import { HeldMemory, selectByTime } from "@mon/store/internal";
+import { HeldMemory, isInSubset, selectByTime } from "@mon/store/internal";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import type { FoundHost } from "./findings.ts";

@@ -1,4 +1,5 @@
-import type { Kind, SeriesSelector, SeriesTarget, TimeRange } from "@mon/store";
+import type { Kind, SeriesSelector, TimeRange } from "@mon/store";
+import type { SeriesTarget } from "@mon/store/internal";
 import type { HeadPart, HeadRequest, HostInHead } from "../head/head-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import type { SeriesPart, Shape } from "../segments/series-parts.ts";

@@ -1,14 +1,14 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import {
   type HostRuns,
   type HostSeries,
   type SampleSelector,
   type Series,
   type SeriesSelector,
-  type SeriesTarget,
   seriesKey,
   type TimeRange,
 } from "@mon/store";
+import type { SeriesTarget } from "@mon/store/internal";
 import { HeldMemory } from "@mon/store/internal";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { HeadPart, PinnedParts } from "../head/head-index.ts";

@@ -1,7 +1,6 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { SampleSelector, Series, TimeRange } from "@mon/store";
-import { Slabs } from "@mon/store/driver";
-import { HeldMemory, isHistogramPart } from "@mon/store/internal";
+import { HeldMemory, isHistogramPart, Slabs } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { free } from "../memory.ts";
 import type { JoinedSamples } from "../segments/overlap.ts";

@@ -1,4 +1,4 @@
-import type { Condition } from "@mon/store";
+import type { Condition } from "@mon/store/internal";
 import type { LabelBlock, LabelIndex } from "../segments/label-index.ts";
 import type { SegmentFile } from "../segments/segment-file.ts";
 import type { Pace } from "./pace.ts";

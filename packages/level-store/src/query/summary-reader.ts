@@ -1,6 +1,6 @@
-import { blockMs, type Reduction, type TimeRange } from "@mon/store";
-import { type ByteReader, Slabs } from "@mon/store/driver";
-import { CellReducer, type RunSamples } from "@mon/store/internal";
+import { blockMs, type TimeRange } from "@mon/store";
+import type { Reduction } from "@mon/store/internal";
+import { type ByteReader, CellReducer, type RunSamples, Slabs } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { Encoded, Page, Samples } from "../segments/page.ts";
 import { PageDecoder } from "../segments/page-decoder.ts";

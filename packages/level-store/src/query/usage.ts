@@ -1,14 +1,16 @@
-import { nextQueryTurn } from "@mon/base/internal";
-import { blockMs, type HostUsage, type TimeRange, type UsageSelector } from "@mon/store";
+import { nextQueryTurn } from "@mon/base/node";
+import { blockMs, type TimeRange } from "@mon/store";
+import type { HostUsage, UsageSelector } from "@mon/store/internal";
 import {
   addChunkUsage,
+  addPacked,
+  addStored,
   emptyUsage,
   RecentTimestamps,
   type UsagePeriods,
   type UsageRow,
   usagePeriods,
-} from "@mon/store/driver";
-import { addPacked, addStored } from "@mon/store/internal";
+} from "@mon/store/internal";
 import { allChunks } from "../chunks/chunk-key.ts";
 import type { ReadDeps } from "../chunks/slice-reader.ts";
 import { type StoredChunk, scanChunks } from "../chunks/stored-chunk.ts";

@@ -1,5 +1,4 @@
-import type { DeletionFilter, HostState } from "@mon/store/driver";
-import type { RetiredSeries } from "@mon/store/internal";
+import type { DeletionFilter, HostState, RetiredSeries } from "@mon/store/internal";
 import { applyUpdate, withLoadedHosts } from "../deletes/catalogue-update.ts";
 import type { TrimDeps } from "../trim.ts";
 import { type RetiredSearchDeps, searchRetired } from "./retired-search.ts";

@@ -7,8 +7,15 @@ import {
   seriesKey,
   type WriteFate,
 } from "@mon/store";
-import { type Catalogue, type HostRecords, type HostState, hasInstance, murmur3 } from "@mon/store/driver";
-import { countOfPostings, TimeBudget } from "@mon/store/internal";
+import {
+  type Catalogue,
+  countOfPostings,
+  type HostRecords,
+  type HostState,
+  hasInstance,
+  murmur3,
+  TimeBudget,
+} from "@mon/store/internal";
 import type { HostCache } from "../hosts/host-cache.ts";
 import { noteChange, type WriterHost } from "../write/writer-host.ts";
 import { anyOf, type RetiredSearchDeps, searchRetired } from "./retired-search.ts";

@@ -1,26 +1,29 @@
 /** Completes the catalogue's results with retired series. The catalogue is always read first, so a series that retires meanwhile is found. */
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import {
   type CompiledMatchers,
   compareSamples,
   type HostLatest,
   type HostSeries,
   type Kind,
-  type LabelCounts,
-  type LatestSample,
   type MetricEntry,
   type Series,
   type SeriesSelector,
   seriesKey,
 } from "@mon/store";
+import type { LabelCounts, LatestSample } from "@mon/store/internal";
 import {
+  countHost,
   countLabels,
   type HostArchive,
+  inTurns,
+  isKeyBefore,
   listMetricsInTurns,
   MetricTally,
+  StepBudget,
   selectSeriesInTurns,
-} from "@mon/store/driver";
-import { countHost, inTurns, isKeyBefore, StepBudget, sortedInTurns } from "@mon/store/internal";
+  sortedInTurns,
+} from "@mon/store/internal";
 import { type RetiredSearchDeps, searchRetired } from "./retired-search.ts";
 
 export interface RetiredReadDeps extends RetiredSearchDeps {

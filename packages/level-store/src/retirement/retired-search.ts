@@ -1,17 +1,14 @@
 /** Finds retired series in the segments, which are the only place that has their labels and last values. */
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
+import { blockMs, compileMatchers, type Matcher, type Series, seriesKey, type TimeRange } from "@mon/store";
 import {
   allTime,
-  blockMs,
-  compileMatchers,
+  type Catalogue,
+  hasInstance,
   type LatestSample,
-  type Matcher,
+  lastSampleOf,
   matcherLimits,
-  type Series,
-  seriesKey,
-  type TimeRange,
-} from "@mon/store";
-import { type Catalogue, hasInstance, lastSampleOf } from "@mon/store/driver";
+} from "@mon/store/internal";
 import { literalsOf } from "../query/part-filter.ts";
 import type { WantedHost } from "../query/read-batches.ts";
 import { type FoundSeries, Search } from "../query/search.ts";

@@ -1,7 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { seriesKey } from "@mon/store";
-import type { HostState } from "@mon/store/driver";
-import type { RetirementAges } from "@mon/store/internal";
+import type { HostState, RetirementAges } from "@mon/store/internal";
 import type { Database } from "../database/database.ts";
 import { hostKey, space } from "../database/key.ts";
 import type { Generation } from "../head/generation.ts";

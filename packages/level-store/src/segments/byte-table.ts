@@ -1,4 +1,4 @@
-import { isSameBytes } from "@mon/store/driver";
+import { isSameBytes } from "@mon/store/internal";
 
 /** Numbers distinct byte strings from 0, in the order in which they are first seen. It creates no object for a string. */
 export class ByteTable {

@@ -1,4 +1,4 @@
-import { ByteWriter } from "@mon/store/driver";
+import { ByteWriter } from "@mon/store/internal";
 import { compressIndex, type LabelBlockRecord, type LabelIndexRecord, type Span } from "./format.ts";
 import { KeyParser } from "./key-parser.ts";
 

@@ -1,5 +1,5 @@
 /** The label index of a segment lists the shapes that have each label value. Shapes are numbered through all groups, from 0. */
-import { ByteReader } from "@mon/store/driver";
+import { ByteReader } from "@mon/store/internal";
 import type { LabelIndexRecord, Span } from "./format.ts";
 
 /** A block with consecutive values of one label. */

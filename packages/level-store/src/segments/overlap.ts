@@ -1,4 +1,4 @@
-import { compareBits } from "@mon/store";
+import { compareBits } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { Samples } from "./page.ts";
 

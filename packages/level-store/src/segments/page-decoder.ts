@@ -1,4 +1,4 @@
-import { decodeColumn } from "@mon/store/driver";
+import { decodeColumn } from "@mon/store/internal";
 import type { Page, TimeSet } from "./page.ts";
 
 /** Decodes one page at a time into the same memory. The arrays may be longer than the page. */

@@ -1,4 +1,4 @@
-import { decodeColumn } from "@mon/store/driver";
+import { decodeColumn } from "@mon/store/internal";
 import { type JoinedSamples, Overlap } from "./overlap.ts";
 import type { Page, Samples, TimeSet } from "./page.ts";
 

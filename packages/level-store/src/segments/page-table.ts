@@ -1,5 +1,5 @@
 import type { Kind } from "@mon/store";
-import { ByteWriter, type ColumnMemory, writeColumn } from "@mon/store/driver";
+import { ByteWriter, type ColumnMemory, writeColumn } from "@mon/store/internal";
 import { free } from "../memory.ts";
 import { checksumBytes } from "./format.ts";
 import { memoryOf, type Page, type TimeSet } from "./page.ts";

@@ -7,7 +7,7 @@ import {
   cutSamples,
   decodeColumn,
   writeColumn,
-} from "@mon/store/driver";
+} from "@mon/store/internal";
 import { viewOf } from "../database/key.ts";
 import { checksumBytes, hourRadix } from "./format.ts";
 

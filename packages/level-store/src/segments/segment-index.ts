@@ -1,6 +1,6 @@
 /** The decoded directory of a segment and the indexes of its groups. */
 import { blockMs, StoreError } from "@mon/store";
-import { ByteReader } from "@mon/store/driver";
+import { ByteReader } from "@mon/store/internal";
 import { HostBlocks } from "../host-blocks.ts";
 import { ExtentLayout } from "./extent-layout.ts";
 import { type DirectoryRecord, type GroupRecord, segmentVersion, type Window } from "./format.ts";

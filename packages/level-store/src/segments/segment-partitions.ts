@@ -1,5 +1,5 @@
 import { blockMs, type Partition } from "@mon/store";
-import { comparePartitions } from "@mon/store/driver";
+import { comparePartitions } from "@mon/store/internal";
 import { hourOf } from "./format.ts";
 import type { Segment } from "./segment-list.ts";
 import { visibleHours } from "./visibility.ts";

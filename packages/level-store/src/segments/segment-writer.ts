@@ -1,9 +1,8 @@
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { blockMs } from "@mon/store";
-import type { Hash64 } from "@mon/store/driver";
-import { ByteWriter } from "@mon/store/driver";
-import { isHistogramPart } from "@mon/store/internal";
+import type { Hash64 } from "@mon/store/internal";
+import { ByteWriter, isHistogramPart } from "@mon/store/internal";
 import { PageHasher } from "../checksums/page-hasher.ts";
 import { hashOfPart, SampleSum } from "../checksums/sample-sum.ts";
 import { formatChecksums } from "../checksums/segment-checksums.ts";

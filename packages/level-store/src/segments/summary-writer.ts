@@ -1,6 +1,13 @@
 import { blockMs } from "@mon/store";
-import { ByteWriter, decodeColumn, nextFall, writeColumn } from "@mon/store/driver";
-import { Decimals, isReducible, summarize } from "@mon/store/internal";
+import {
+  ByteWriter,
+  Decimals,
+  decodeColumn,
+  isReducible,
+  nextFall,
+  summarize,
+  writeColumn,
+} from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { Page } from "./page.ts";
 import { column, defaultOf, notDecimal, periodsMax, summaryHeader, trend } from "./summary.ts";

@@ -2,9 +2,15 @@
  * The summary of an extent has the aggregates of each period, which is the samples between two full hours of UTC. Pages start at an
  * offset for each host, but the windows of long queries mostly end at full hours. docs/formats/segments.md describes the layout.
  */
-import type { Reduction } from "@mon/store";
-import { ByteReader, type ColumnMemory, decodeColumn } from "@mon/store/driver";
-import { type Periods, type PeriodValues, powerOfTen } from "@mon/store/internal";
+import type { Reduction } from "@mon/store/internal";
+import {
+  ByteReader,
+  type ColumnMemory,
+  decodeColumn,
+  type Periods,
+  type PeriodValues,
+  powerOfTen,
+} from "@mon/store/internal";
 import { hourRadix } from "./format.ts";
 import type { Encoded } from "./page.ts";
 

@@ -1,4 +1,5 @@
-import { allTime, type Deletion, type Expiry, Kind, type TimeRange } from "@mon/store";
+import { type Deletion, Kind, type TimeRange } from "@mon/store";
+import { allTime, type Expiry } from "@mon/store/internal";
 import { PartFilter } from "../query/part-filter.ts";
 import { type SeriesPart, type Shape, seriesOf } from "./series-parts.ts";
 

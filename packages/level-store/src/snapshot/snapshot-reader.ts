@@ -1,4 +1,4 @@
-import { Expiry, type Querier } from "@mon/store";
+import { Expiry, type Querier } from "@mon/store/internal";
 import { failureOf } from "../failure.ts";
 import type { ShardedSelector } from "../query/part-filter.ts";
 import { listSeries, type SelectDeps, selectSeries } from "../query/select.ts";

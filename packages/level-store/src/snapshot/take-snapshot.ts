@@ -1,4 +1,5 @@
-import type { Deletion, ExpiryData, SnapshotRequest, StoreSnapshot } from "@mon/store";
+import type { Deletion } from "@mon/store";
+import type { ExpiryData, SnapshotRequest, StoreSnapshot } from "@mon/store/internal";
 import { HeldMemory } from "@mon/store/internal";
 import type { Loss } from "../database/damage.ts";
 import type { Head } from "../head/head.ts";

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { Backoff } from "@mon/base";
+import { Backoff } from "@mon/base/internal";
 import { StoreError } from "@mon/store";
 import type { Generation } from "../head/generation.ts";
 import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";

@@ -1,5 +1,5 @@
 import { blockMs, type Series } from "@mon/store";
-import type { HostRecords, HostState, Layout, SampleSlots, SeriesDictionary } from "@mon/store/driver";
+import type { HostRecords, HostState, Layout, SampleSlots, SeriesDictionary } from "@mon/store/internal";
 import type { Generation, GenerationHost } from "../head/generation.ts";
 import { assertHostId, HostBlocks } from "../host-blocks.ts";
 import type { WrittenFragment } from "../journal/written-fragment.ts";

@@ -1,10 +1,13 @@
 import type { Fragment, WriteFate } from "@mon/store";
-import { beginsWithInstance, type Catalogue, type HostRecords, type SlotAdmission } from "@mon/store/driver";
 import {
+  beginsWithInstance,
+  type Catalogue,
   columnsProblem,
+  type HostRecords,
   hasColumns,
   lastRowOf,
   payloadBytesOf,
+  type SlotAdmission,
   slotsOf,
   type WriteScreen,
   withoutSamples,

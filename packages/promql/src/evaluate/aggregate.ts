@@ -5,7 +5,7 @@ import { Labels } from "../labels.ts";
 import type { Aggregation, AggregationOperator } from "../syntax/expression.ts";
 import { formatDecimal } from "../syntax/literals.ts";
 import type { ArrayPool } from "../window/array-pool.ts";
-import { Means, Sums } from "../windows.ts";
+import { Means, Sums } from "../window/sums.ts";
 import { aggregationGrouper, type Grouper } from "./grouper.ts";
 import { HistogramGroup } from "./histogram-group.ts";
 import type { HistogramNotes } from "./histogram-notes.ts";

@@ -1,7 +1,7 @@
 import type { SelectEstimate, SelectRequest, SeriesSource } from "../source.ts";
 import { format } from "../syntax/format.ts";
 import { parse } from "../syntax/parse.ts";
-import { lookBackMs as defaultLookBackMs } from "../windows.ts";
+import { lookBackMs as defaultLookBackMs } from "../window/window.ts";
 import { gridOf, type QueryRange, timesOf } from "./grid.ts";
 import { defaultSubqueryStepMs, type QueryOptions } from "./query.ts";
 import { readsOf } from "./selector-reads.ts";

@@ -1,7 +1,7 @@
-import { nextFall } from "@mon/store/driver";
+import { nextFall } from "@mon/store/internal";
 import { firstAfter } from "../window/cursor.ts";
-import { factorOfSpan } from "../window/functions.ts";
-import { extrapolationFactor, type SampleRun, Window } from "../windows.ts";
+import { extrapolationFactor, factorOfSpan } from "../window/functions.ts";
+import { type SampleRun, Window } from "../window/window.ts";
 import { type Grid, instantAt, stepsBefore } from "./grid.ts";
 import { put, type SteppedSeries } from "./series.ts";
 

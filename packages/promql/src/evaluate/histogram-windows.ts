@@ -3,7 +3,8 @@ import { areEqualHistograms, asGauge, combined, divided, multiplied } from "../h
 import { type Histogram, ResetHint } from "../histogram/histogram.ts";
 import type { HistogramRun } from "../histogram/run.ts";
 import { HistogramSum } from "../histogram/sum.ts";
-import { extrapolationFactor, type Window } from "../windows.ts";
+import { extrapolationFactor } from "../window/functions.ts";
+import type { Window } from "../window/window.ts";
 import type { HistogramNotes } from "./histogram-notes.ts";
 import type { Timeline } from "./timeline.ts";
 

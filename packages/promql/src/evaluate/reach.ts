@@ -1,5 +1,5 @@
 import type { Expression, TimeShift } from "../syntax/expression.ts";
-import { lookBackMs as defaultLookBackMs } from "../windows.ts";
+import { lookBackMs as defaultLookBackMs } from "../window/window.ts";
 
 /** Functions whose values or warnings depend on the range of the query. */
 const functionsOfRange: ReadonlySet<string> = new Set([

@@ -1,10 +1,11 @@
-import { type Reduction, samplesIn, usefulReduction } from "@mon/store";
+import { type Reduction, samplesIn, usefulReduction } from "@mon/store/internal";
 import type { Budget } from "../budget.ts";
 import { type HistogramRun, histogramsIn, numbersIn } from "../histogram/run.ts";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "../source.ts";
 import type { LabelMatcher } from "../syntax/expression.ts";
 import { firstAfter } from "../window/cursor.ts";
-import { isStaleMarker, type SampleRun, Window, withoutStaleMarkers } from "../windows.ts";
+import { isStaleMarker, withoutStaleMarkers } from "../window/stale-marker.ts";
+import { type SampleRun, Window } from "../window/window.ts";
 import { Extrapolator } from "./extrapolator.ts";
 import { endOf, type Grid, instantAt, stepsBefore } from "./grid.ts";
 import type { HistogramNotes } from "./histogram-notes.ts";

@@ -1,7 +1,8 @@
 import { isReset } from "../histogram/arithmetic.ts";
 import { type Histogram, ResetHint } from "../histogram/histogram.ts";
 import { type HistogramRun, histogramAt, histogramsIn } from "../histogram/run.ts";
-import { isStaleMarker, type SampleRun } from "../windows.ts";
+import { isStaleMarker } from "../window/stale-marker.ts";
+import type { SampleRun } from "../window/window.ts";
 
 /** The entries of `#runIndexes` for samples that are not histograms. */
 const float = -1;

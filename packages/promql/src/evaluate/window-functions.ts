@@ -1,6 +1,8 @@
-import type { Reduction } from "@mon/store";
+import type { Reduction } from "@mon/store/internal";
 import { PromqlError } from "../errors.ts";
-import { aggregationFunctions, extrapolated, indexOfMost, Sums, type Window } from "../windows.ts";
+import { aggregationFunctions, extrapolated, indexOfMost } from "../window/functions.ts";
+import { Sums } from "../window/sums.ts";
+import type { Window } from "../window/window.ts";
 import type { Extrapolation } from "./extrapolator.ts";
 import { quantile } from "./quantile.ts";
 

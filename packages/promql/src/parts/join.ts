@@ -1,4 +1,5 @@
-import type { MemoryAccount, SeriesRun } from "@mon/store";
+import type { SeriesRun } from "@mon/store";
+import type { MemoryAccount } from "@mon/store/internal";
 import {
   checksumPart,
   groupByWholeSeries,

@@ -1,5 +1,5 @@
 /// <reference path="./grammar.d.ts" />
-import { formatDuration } from "@mon/base";
+import { formatDuration } from "@mon/base/internal";
 import type { SyntaxNode } from "@prometheus-io/lezer-promql";
 import { invalidAt } from "../errors.ts";
 import type { DurationExpression } from "./expression.ts";

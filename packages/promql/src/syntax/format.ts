@@ -1,4 +1,4 @@
-import { formatDuration } from "@mon/base";
+import { formatDuration } from "@mon/base/internal";
 import type { Binary, Expression, Grouping, LabelMatcher, Subquery, TimeShift } from "./expression.ts";
 import { operatorText } from "./expression-kind.ts";
 import { formatLabelName, formatNumber } from "./literals.ts";

@@ -1,4 +1,4 @@
-import { closestNames } from "@mon/base";
+import { closestNames } from "@mon/base/internal";
 import { excerptOf } from "@mon/store/internal";
 import { invalidAt, type PromqlError } from "../errors.ts";
 import { signatures } from "./signatures.ts";

@@ -68,13 +68,3 @@ export class ArrayPool {
 
 /** This pool is never freed, so it hands no memory out twice. */
 export const sharedPool: ArrayPool = new ArrayPool(() => 0);
-
-/** Returns an array of zeros. */
-export function pooledFloats(length: number): Float64Array {
-  return sharedPool.floats(length);
-}
-
-/** Returns an array of zeros. */
-export function pooledBytes(length: number): Uint8Array {
-  return sharedPool.bytes(length);
-}

@@ -1,4 +1,4 @@
-import type { Reduction } from "@mon/store";
+import type { Reduction } from "@mon/store/internal";
 import { isStaleMarker } from "./stale-marker.ts";
 import { Means, Sums } from "./sums.ts";
 import type { Window } from "./window.ts";

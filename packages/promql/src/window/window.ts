@@ -1,4 +1,5 @@
-import { type SeriesRun, samplesIn } from "@mon/store";
+import type { SeriesRun } from "@mon/store";
+import { samplesIn } from "@mon/store/internal";
 import { Cursor } from "./cursor.ts";
 
 /** Samples of one series in order of time, as columns of equal length. */

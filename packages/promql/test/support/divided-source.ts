@@ -1,5 +1,6 @@
+import { type DividedSource, joinPartResults } from "../../src/evaluate/division.ts";
+import { queryPart } from "../../src/evaluate/query.ts";
 import { PromqlError, type SeriesSource } from "../../src/index.ts";
-import { type DividedSource, joinPartResults, queryPart } from "../../src/internal.ts";
 
 /** Divides the series of a source by their instance. `outcomes` has the number of series from each division, or its error. */
 export function divided(

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import type { DescMessage } from "@bufbuild/protobuf";
-import { MessageError } from "@mon/base";
+import { MessageError } from "@mon/base/internal";
 import { pathOf, tooManyElements } from "./field-errors.ts";
 import { type FieldPlan, type MessagePlan, planOf, WireType } from "./message-plan.ts";
 

@@ -1,4 +1,4 @@
-import { MessageError } from "@mon/base";
+import { MessageError } from "@mon/base/internal";
 
 /** Formats field names and list indexes as a path. */
 export function pathOf(parts: readonly (string | number)[]): string {

@@ -9,7 +9,7 @@ import {
   type MessageShape,
   ScalarType,
 } from "@bufbuild/protobuf";
-import { MessageError } from "@mon/base";
+import { MessageError } from "@mon/base/internal";
 import { pathOf } from "./field-errors.ts";
 import { JsonReader, shownText } from "./json-reader.ts";
 

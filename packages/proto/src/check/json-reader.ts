@@ -1,5 +1,5 @@
 import { Buffer, isUtf8 } from "node:buffer";
-import { MessageError } from "@mon/base";
+import { MessageError } from "@mon/base/internal";
 import { pathOf, tooManyElements } from "./field-errors.ts";
 
 /** The maximum nesting depth of objects and lists, as in common decoders. */

@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 
 /** A point in time, as in google.protobuf.Timestamp. */
 export interface Instant {

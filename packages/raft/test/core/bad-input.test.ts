@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { type Message, RawNode } from "../../src/index.ts";
-import { LogImage } from "../../src/testing.ts";
+import { LogImage } from "../../src/memory/log-image.ts";
 import { Cluster, entry, seeded } from "./cluster.ts";
 
 const three = ["a", "b", "c"];

@@ -1,18 +1,9 @@
 import { expect } from "vitest";
-import {
-  bootstrapBatch,
-  type ConfChangeStep,
-  type Entry,
-  type LogBatch,
-  type Message,
-  type NodeId,
-  RawNode,
-  type RawNodeOptionsInput,
-  type Ready,
-  type SnapshotMeta,
-  type Status,
-} from "../../src/index.ts";
-import { LogImage } from "../../src/testing.ts";
+import type { ConfChangeStep } from "../../src/conf-change.ts";
+import { bootstrapBatch, type RawNodeOptionsInput, type Ready } from "../../src/core.ts";
+import { type Entry, type Message, type NodeId, RawNode, type Status } from "../../src/index.ts";
+import { LogImage } from "../../src/memory/log-image.ts";
+import type { LogBatch, SnapshotMeta } from "../../src/storage.ts";
 
 /** mulberry32: small, seeded, good enough to draw timeouts. */
 export function seeded(seed: number): { next(): number } {

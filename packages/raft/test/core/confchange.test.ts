@@ -1,15 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { ConfChangeStep } from "../../src/conf-change.ts";
+import { emptyConfState, isJoint } from "../../src/conf-state.ts";
 import { applyChange, leaveJoint } from "../../src/core/confchange/changer.ts";
-import {
-  type ConfChangeStep,
-  type ConfState,
-  decodeConfState,
-  emptyConfState,
-  encodeConfState,
-  isJoint,
-  type RaftError,
-} from "../../src/index.ts";
+import { decodeConfState, encodeConfState } from "../../src/core.ts";
+import type { ConfState, RaftError } from "../../src/index.ts";
 import { check, ids } from "../arbitraries.ts";
 
 const step: fc.Arbitrary<ConfChangeStep> = fc.record({

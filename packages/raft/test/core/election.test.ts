@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { bootstrapBatch, RawNode, type VoteMessage } from "../../src/index.ts";
-import { LogImage } from "../../src/testing.ts";
+import { bootstrapBatch } from "../../src/core.ts";
+import { RawNode } from "../../src/index.ts";
+import { LogImage } from "../../src/memory/log-image.ts";
+import type { VoteMessage } from "../../src/message.ts";
 import { Cluster, entry, seeded } from "./cluster.ts";
 
 const three = ["a", "b", "c"];

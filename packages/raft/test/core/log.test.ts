@@ -3,7 +3,8 @@ import { describe, expect, it } from "vitest";
 import { LogTail } from "../../src/core/log-tail.ts";
 import { TermRuns } from "../../src/core/term-runs.ts";
 import { Inflights } from "../../src/core/tracker/inflights.ts";
-import { type Entry, entrySize, origin } from "../../src/index.ts";
+import { entrySize, origin } from "../../src/entry.ts";
+import type { Entry } from "../../src/index.ts";
 import { check } from "../arbitraries.ts";
 import { entry } from "./cluster.ts";
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type ConfState, type Entry, encodeConfState } from "../../src/index.ts";
+import { encodeConfState } from "../../src/core.ts";
+import type { ConfState, Entry } from "../../src/index.ts";
 import { Cluster, entry } from "./cluster.ts";
 
 const three = ["a", "b", "c"];

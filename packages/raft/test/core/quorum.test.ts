@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { emptyConfState } from "../../src/conf-state.ts";
 import { quorumIndex, quorumVote } from "../../src/core/quorum/joint.ts";
-import { emptyConfState } from "../../src/index.ts";
 import { check, idSet, ids } from "../arbitraries.ts";
 
 /** The definition, word for word: an index is committed when more than half of the voters have it. */

@@ -1,12 +1,8 @@
 import { describe, expect, it } from "vitest";
-import {
-  type AppendMessage,
-  type AppendResponse,
-  type Entry,
-  entrySize,
-  type Message,
-} from "../../src/index.ts";
-import { LogImage } from "../../src/testing.ts";
+import { entrySize } from "../../src/entry.ts";
+import type { Entry, Message } from "../../src/index.ts";
+import { LogImage } from "../../src/memory/log-image.ts";
+import type { AppendMessage, AppendResponse } from "../../src/message.ts";
 import { Cluster, entry, seeded, type TestNode, text } from "./cluster.ts";
 
 const three = ["a", "b", "c"];

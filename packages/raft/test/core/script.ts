@@ -1,4 +1,7 @@
-import type { ConfChangeStep, ConfState, Entry, LogPosition, Message, Ready } from "../../src/index.ts";
+import type { ConfChangeStep } from "../../src/conf-change.ts";
+import type { Ready } from "../../src/core.ts";
+import type { ConfState, Entry, Message } from "../../src/index.ts";
+import type { LogPosition } from "../../src/storage.ts";
 import { Cluster, type Options, type TestNode, text } from "./cluster.ts";
 
 /**

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { RawNode, type SnapshotMessage, type SnapshotMeta } from "../../src/index.ts";
+import { RawNode, type SnapshotMessage } from "../../src/index.ts";
+import type { SnapshotMeta } from "../../src/storage.ts";
 import { Cluster, entry, seeded } from "./cluster.ts";
 
 const three = ["a", "b", "c"];

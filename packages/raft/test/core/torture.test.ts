@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
-import { type Entry, isMember, type Message, type NodeId, RaftError } from "../../src/index.ts";
+import { isMember } from "../../src/conf-state.ts";
+import { type Entry, type Message, type NodeId, RaftError } from "../../src/index.ts";
 import { Cluster, seeded, type TestNode, text } from "./cluster.ts";
 
 /** What must hold in every run, checked as it goes. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Identity, Message, RaftNode, SnapshotMeta, TransportHandler } from "../../src/index.ts";
+import type { Identity, Message, RaftNode, TransportHandler } from "../../src/index.ts";
+import type { SnapshotMeta } from "../../src/storage.ts";
 import { bytes, Trio } from "./trio.ts";
 
 const coded = (code: string) => expect.objectContaining({ code });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
-import type { RaftNode, RaftNodeConfig, SnapshotMeta } from "../../src/index.ts";
+import type { RaftNode, RaftNodeConfig } from "../../src/index.ts";
+import type { SnapshotMeta } from "../../src/storage.ts";
 import { seeded } from "../core/cluster.ts";
 import { bytes, Trio } from "./trio.ts";
 

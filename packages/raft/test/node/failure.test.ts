@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type LogBatch, type LogStore, RaftError, type RaftNode, RaftSupervisor } from "../../src/index.ts";
+import { RaftError, type RaftNode, RaftSupervisor } from "../../src/index.ts";
+import type { LogBatch, LogStore } from "../../src/storage.ts";
 import { bytes, Trio } from "./trio.ts";
 
 const coded = (code: string) => expect.objectContaining({ code });

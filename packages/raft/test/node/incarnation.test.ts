@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { MemoryStableStore, type StableState } from "../../src/index.ts";
+import { MemoryStableStore } from "../../src/index.ts";
+import type { StableState } from "../../src/storage.ts";
 import { bytes, Trio } from "./trio.ts";
 
 /** Stops a member and takes its disk away. */

@@ -3,7 +3,6 @@ import {
   type Entry,
   type FSM,
   type FsmSnapshot,
-  type LogStore,
   MemoryLogStore,
   MemoryNetwork,
   MemorySnapshotStore,
@@ -12,6 +11,7 @@ import {
   RaftNode,
   type RaftNodeConfig,
 } from "../../src/index.ts";
+import type { LogStore } from "../../src/storage.ts";
 import { seeded } from "../core/cluster.ts";
 
 const encoder = new TextEncoder();

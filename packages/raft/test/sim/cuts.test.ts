@@ -1,13 +1,8 @@
 import { describe, expect, it } from "vitest";
-import {
-  calmWeather,
-  type Fault,
-  type PartitionShape,
-  RegisterWorkload,
-  type SimulationResult,
-  simulate,
-  type WorkloadCall,
-} from "../../src/testing.ts";
+import type { PartitionShape } from "../../src/testing/fault.ts";
+import { calmWeather } from "../../src/testing/sim-network.ts";
+import { RegisterWorkload } from "../../src/testing/workload.ts";
+import { type Fault, type SimulationResult, simulate, type WorkloadCall } from "../../src/testing.ts";
 
 /** The start and duration of the partition, each several election timeouts. */
 const cut = { atMs: 4000, forMs: 6000 };

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { checkLinearizability, type Operation } from "../../src/testing/linearizability.ts";
 import { type RegisterInput, registerModel } from "../../src/testing/register-machine.ts";
-import { checkLinearizability, type Operation } from "../../src/testing.ts";
 import { check } from "../arbitraries.ts";
 
 type Call = Operation<RegisterInput, string | null>;

@@ -1,19 +1,12 @@
 import { describe, expect, it } from "vitest";
 import { bootstrapBatch } from "../../src/core/bootstrap.ts";
-import type {
-  AppendMessage,
-  ConfState,
-  Entry,
-  HardState,
-  LogBatch,
-  LogPosition,
-  Message,
-  ProgressStatus,
-  Status,
-} from "../../src/index.ts";
-import { encodeConfState } from "../../src/index.ts";
+import type { ProgressStatus } from "../../src/core/status.ts";
+import { encodeConfState } from "../../src/core.ts";
+import type { ConfState, Entry, Message, Status } from "../../src/index.ts";
 import { LogImage } from "../../src/memory/log-image.ts";
+import type { AppendMessage } from "../../src/message.ts";
 import { createMetrics } from "../../src/node/metrics.ts";
+import type { HardState, LogBatch, LogPosition } from "../../src/storage.ts";
 import { ObservedFsm } from "../../src/testing/observed-fsm.ts";
 import { Referee } from "../../src/testing/referee/referee.ts";
 import type { InvariantName } from "../../src/testing/referee/violation.ts";

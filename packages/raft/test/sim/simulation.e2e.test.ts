@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import type { Entry, FSM } from "../../src/index.ts";
+import { drawFaults } from "../../src/testing/fault.ts";
+import { minimise } from "../../src/testing/minimise.ts";
 import {
-  drawFaults,
-  minimise,
   SeededRandom,
   type SimulationOptions,
   type SimulationWorkload,

@@ -1,5 +1,5 @@
-import { ChangeLog, type Expiry, StoreError } from "@mon/store";
-import { stretchesMax, stretchMs } from "@mon/store/internal";
+import { StoreError } from "@mon/store";
+import { ChangeLog, type Expiry, stretchesMax, stretchMs } from "@mon/store/internal";
 import type { KeySpace } from "../keys/key-space.ts";
 import { instantOfTime } from "../servers/clock-skew.ts";
 import { commandsOf, pairsOf } from "../servers/server-commands.ts";

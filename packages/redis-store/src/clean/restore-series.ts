@@ -3,13 +3,13 @@ import {
   type ColumnSlice,
   type Fragment,
   fragmentFromSamples,
-  type LatestSample,
   type Series,
   StoreError,
   seriesKey,
   type WriteFate,
 } from "@mon/store";
-import { lastSampleOf } from "@mon/store/driver";
+import type { LatestSample } from "@mon/store/internal";
+import { lastSampleOf } from "@mon/store/internal";
 import { HostBuckets } from "../keys/host-buckets.ts";
 import type { KeySpace } from "../keys/key-space.ts";
 import { listBuckets } from "../read/fragment-reader.ts";

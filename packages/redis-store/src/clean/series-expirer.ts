@@ -1,5 +1,5 @@
-import { allTime, blockStart, type Expiry, type Series, type TimeRange } from "@mon/store";
-import { DeletionFilter } from "@mon/store/driver";
+import { blockStart, type Series, type TimeRange } from "@mon/store";
+import { allTime, DeletionFilter, type Expiry } from "@mon/store/internal";
 import { DataCutter } from "../delete/data-cutter.ts";
 import { type HostUpdateDeps, updateHost } from "../delete/delete-samples.ts";
 import { originOf } from "../keys/segment-field.ts";

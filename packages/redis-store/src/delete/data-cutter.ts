@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
-import { blockStart, type ChunkVersion, encodeChunk, StoreError } from "@mon/store";
-import { cutSamples, type DeletionFilter } from "@mon/store/driver";
+import { blockStart, encodeChunk, StoreError } from "@mon/store";
+import type { ChunkVersion } from "@mon/store/internal";
+import { cutSamples, type DeletionFilter } from "@mon/store/internal";
 import { columnField } from "../keys/chunk-field.ts";
 import { fragmentFieldBytes, putFragmentField } from "../keys/fragment-field.ts";
 import { dayStart } from "../keys/key-space.ts";

@@ -1,5 +1,11 @@
-import { allTime, type Deletion, type PartitionLister, type SeriesLister } from "@mon/store";
-import { DeletionFilter, hostsOfDeletion } from "@mon/store/driver";
+import type { Deletion } from "@mon/store";
+import {
+  allTime,
+  DeletionFilter,
+  hostsOfDeletion,
+  type PartitionLister,
+  type SeriesLister,
+} from "@mon/store/internal";
 import { isHostId } from "../keys/key-space.ts";
 import type { TrimCutoff } from "./trim-cutoff.ts";
 

@@ -2,21 +2,18 @@ import {
   type Deletion,
   type Fragment,
   fragmentFromSamples,
-  type HostReader,
-  type LatestSample,
-  type PartitionLister,
   type Series,
-  type SeriesLister,
   StoreError,
   seriesKey,
   type WriteFate,
 } from "@mon/store";
+import type { HostReader, LatestSample, PartitionLister, SeriesLister } from "@mon/store/internal";
 import {
   Catalogue,
   type DeletionFilter,
   readLastValues,
   seriesWithDeletedLastValue,
-} from "@mon/store/driver";
+} from "@mon/store/internal";
 import { seriesEntry } from "../keys/series-entry.ts";
 import { type LatestFragment, samplesOf } from "../read/host-record.ts";
 import { readStoredHosts, takeHost } from "../read/stored-hosts.ts";

@@ -1,4 +1,4 @@
-import { allTime } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { evenWhenFull } from "../servers/script.ts";
 import type { ServerCommands } from "../servers/server-commands.ts";
 

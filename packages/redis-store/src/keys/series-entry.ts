@@ -1,5 +1,5 @@
 import type { Kind, Series } from "@mon/store";
-import { instanceValueField } from "@mon/store/driver";
+import { instanceValueField } from "@mon/store/internal";
 import { decodeSeries, encodeSeries, listedSeries, type SeriesId } from "../segments/series-id.ts";
 import { idAt } from "./fragment-field.ts";
 

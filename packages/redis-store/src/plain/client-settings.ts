@@ -1,4 +1,4 @@
-import { formatHostAndPort } from "@mon/base/address";
+import { formatHostAndPort } from "@mon/base/internal";
 import type { ClusterNode, ClusterOptions, RedisOptions } from "ioredis";
 import type { ServersOptions } from "../options.ts";
 

@@ -1,4 +1,4 @@
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 import { Cluster, type Redis } from "ioredis";
 import type { ResolvedServersOptions } from "../options.ts";
 import { demotedReason, infoFrom, isReplica, replicaProblem } from "../servers/inspection.ts";

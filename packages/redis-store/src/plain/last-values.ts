@@ -1,5 +1,6 @@
 import { setImmediate } from "node:timers/promises";
-import { type CompiledMatchers, compareSamples, type LatestSample, seriesKey } from "@mon/store";
+import { type CompiledMatchers, compareSamples, seriesKey } from "@mon/store";
+import type { LatestSample } from "@mon/store/internal";
 import { escapeGlob } from "../keys/glob.ts";
 import { type Command, pairsOf } from "../servers/server-commands.ts";
 import { type SampleJson, sampleFromJson, sampleToJson } from "./sample-json.ts";

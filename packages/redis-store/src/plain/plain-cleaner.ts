@@ -1,4 +1,5 @@
-import { blockStart, StoreError, type TrimResult } from "@mon/store";
+import { blockStart, StoreError } from "@mon/store";
+import type { TrimResult } from "@mon/store/internal";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
 import { createCleaningDutyCycle } from "../clean/restore-series.ts";
 import { clockSkewMsMax, describeSkew } from "../servers/clock-skew.ts";

@@ -1,13 +1,6 @@
-import {
-  type Deletion,
-  type HostReader,
-  type LatestSample,
-  type PartitionLister,
-  type Series,
-  type SeriesLister,
-  seriesKey,
-} from "@mon/store";
-import { type DeletionFilter, readLastValues } from "@mon/store/driver";
+import { type Deletion, type Series, seriesKey } from "@mon/store";
+import type { HostReader, LatestSample, PartitionLister, SeriesLister } from "@mon/store/internal";
+import { type DeletionFilter, readLastValues } from "@mon/store/internal";
 import { deleteByHost } from "../delete/delete-by-host.ts";
 import { TrimCutoff } from "../delete/trim-cutoff.ts";
 import { type Command, pairsOf } from "../servers/server-commands.ts";

@@ -4,10 +4,9 @@ import {
   type HostEntry,
   type HostLatest,
   type HostSeries,
-  type HostsRequest,
-  type LatestSample,
   type SeriesSelector,
 } from "@mon/store";
+import type { HostsRequest, LatestSample } from "@mon/store/internal";
 import { isHostId } from "../keys/key-space.ts";
 import { pairsOf } from "../servers/server-commands.ts";
 import type { PlainContext } from "./context.ts";

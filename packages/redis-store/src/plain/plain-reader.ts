@@ -1,13 +1,6 @@
 import { setImmediate } from "node:timers/promises";
-import {
-  type ColumnSlice,
-  encodeSamples,
-  type ReadRequest,
-  type Sample,
-  sliceSamplesMax,
-  type TimeRange,
-} from "@mon/store";
-import { ColumnBuilder } from "@mon/store/driver";
+import type { ColumnSlice, ReadRequest, Sample, TimeRange } from "@mon/store";
+import { ColumnBuilder, encodeSamples, sliceSamplesMax } from "@mon/store/internal";
 import { isHostId } from "../keys/key-space.ts";
 import { clockSkewMsMax } from "../servers/clock-skew.ts";
 import { type Command, pairsOf } from "../servers/server-commands.ts";

@@ -4,32 +4,33 @@ import {
   blockStart,
   type ColumnSlice,
   type CompiledMatchers,
-  type CompleteStore,
   type Deletion,
   type Durability,
   type Fragment,
   type HostEntry,
   type HostLatest,
   type HostSeries,
-  type HostsRequest,
-  type HostUsage,
-  type ImportReceipt,
-  type Loss,
   type MetricEntry,
-  type PackResult,
   type Partition,
   type ReadRequest,
   type SampleSelector,
   type SeriesSelector,
   StoreError,
-  type StoreLimits,
   type StoreStats,
-  type TrimResult,
-  type UsageSelector,
   type WriteFate,
 } from "@mon/store";
-import { MetricTally, murmur3 } from "@mon/store/driver";
-import { BaseStore, ConflictGuard, type WriteScreen } from "@mon/store/internal";
+import type {
+  CompleteStore,
+  HostsRequest,
+  HostUsage,
+  ImportReceipt,
+  Loss,
+  PackResult,
+  StoreLimits,
+  TrimResult,
+  UsageSelector,
+} from "@mon/store/internal";
+import { BaseStore, ConflictGuard, MetricTally, murmur3, type WriteScreen } from "@mon/store/internal";
 import { checkArguments } from "../argument-check.ts";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
 import { TrimCutoff } from "../delete/trim-cutoff.ts";

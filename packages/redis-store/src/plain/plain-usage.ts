@@ -1,5 +1,6 @@
-import { decodeSamples, type HostUsage, seriesKey, type TimeRange, type UsageSelector } from "@mon/store";
-import { emptyUsage, isWithin, RecentTimestamps, usagePeriods } from "@mon/store/driver";
+import { decodeSamples, seriesKey, type TimeRange } from "@mon/store";
+import type { HostUsage, UsageSelector } from "@mon/store/internal";
+import { emptyUsage, isWithin, RecentTimestamps, usagePeriods } from "@mon/store/internal";
 import type { PlainContext } from "./context.ts";
 import { readLastValues, selectSeries } from "./plain-hosts.ts";
 import { readIndex, readReports } from "./plain-reader.ts";

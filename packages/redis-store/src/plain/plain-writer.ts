@@ -2,13 +2,12 @@ import {
   decodeSamples,
   type Fragment,
   fragmentId,
-  type LatestSample,
   type Sample,
   StoreError,
   seriesKey,
   type WriteFate,
 } from "@mon/store";
-import type { WriteScreen } from "@mon/store/internal";
+import type { LatestSample, WriteScreen } from "@mon/store/internal";
 import { hostIdRule, isHostId } from "../keys/key-space.ts";
 import type { Command } from "../servers/server-commands.ts";
 import { ServerError } from "../servers/server-error.ts";

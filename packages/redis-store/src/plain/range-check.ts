@@ -1,4 +1,5 @@
-import { type LatestSample, type ReadRequest, type Series, seriesKey } from "@mon/store";
+import { type ReadRequest, type Series, seriesKey } from "@mon/store";
+import type { LatestSample } from "@mon/store/internal";
 import type { PlainContext } from "./context.ts";
 import { readReports } from "./plain-reader.ts";
 

@@ -1,4 +1,5 @@
-import { Kind, type Label, type Sample, type Series, valueBits } from "@mon/store";
+import { Kind, type Label, type Sample, type Series } from "@mon/store";
+import { valueBits } from "@mon/store/internal";
 
 /** A sample as the plain layout stores it. `kind` and `flags` are left out when they are 0. */
 export interface SampleJson {

@@ -1,6 +1,7 @@
 import { setImmediate } from "node:timers/promises";
-import { fragmentFromSamples, type StoreLimits } from "@mon/store";
-import { Catalogue } from "@mon/store/driver";
+import { fragmentFromSamples } from "@mon/store";
+import type { StoreLimits } from "@mon/store/internal";
+import { Catalogue } from "@mon/store/internal";
 import type { PlainContext } from "./context.ts";
 import { seriesPerTurn } from "./last-values.ts";
 import { readLastValues } from "./plain-hosts.ts";

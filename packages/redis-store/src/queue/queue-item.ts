@@ -1,5 +1,5 @@
 import { type Fragment, StoreError } from "@mon/store";
-import { murmur3 } from "@mon/store/driver";
+import { murmur3 } from "@mon/store/internal";
 
 /** The format version of an item. */
 const itemVersion = 1;

@@ -1,6 +1,12 @@
-import { blockMs, type Expiry, type ExportedChunk, type Fragment, type Partition } from "@mon/store";
-import { chunkFromEncoded, type EncodedColumn } from "@mon/store/driver";
-import { chunksOfFragments, splitForChunks, withDamage } from "@mon/store/internal";
+import { blockMs, type Fragment, type Partition } from "@mon/store";
+import type { Expiry, ExportedChunk } from "@mon/store/internal";
+import {
+  chunkFromEncoded,
+  chunksOfFragments,
+  type EncodedColumn,
+  splitForChunks,
+  withDamage,
+} from "@mon/store/internal";
 import { blocksOf } from "../keys/segment-field.ts";
 import { decodeTimeSet, type TimeSet } from "../segments/sections.ts";
 import { fetchFragments } from "./block-contents.ts";

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
-import { blockMs, type Expiry, type Partition } from "@mon/store";
+import { blockMs, type Partition } from "@mon/store";
+import type { Expiry } from "@mon/store/internal";
 import { HostBuckets } from "../keys/host-buckets.ts";
 import { HostLink } from "./host-link.ts";
 import { type Listing, listUnpacked, readIndex } from "./host-listing.ts";

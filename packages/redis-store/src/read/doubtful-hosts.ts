@@ -1,6 +1,6 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { compileMatchers, type SampleSelector } from "@mon/store";
-import { type Catalogue, type HostState, selectSeriesInTurns } from "@mon/store/driver";
+import { type Catalogue, type HostState, selectSeriesInTurns } from "@mon/store/internal";
 
 /** For a host with more series, asking Redis what has changed is cheaper than searching the series or reading them again. */
 export const largeHostSeries = 4_096;

@@ -1,11 +1,5 @@
-import {
-  blockMs,
-  type ColumnSlice,
-  type ReadRequest,
-  type SeriesColumn,
-  sliceSamplesMax,
-  type TimeRange,
-} from "@mon/store";
+import { blockMs, type ColumnSlice, type ReadRequest, type SeriesColumn, type TimeRange } from "@mon/store";
+import { sliceSamplesMax } from "@mon/store/internal";
 import { HostBuckets } from "../keys/host-buckets.ts";
 import { readCachedIndex } from "./cached-listing.ts";
 import { fetchChunks } from "./chunk-reader.ts";

@@ -1,13 +1,15 @@
-import { blockMs, decodeSamples, type HostSeries, type HostUsage, type Series, seriesKey } from "@mon/store";
+import { blockMs, decodeSamples, type HostSeries, type Series, seriesKey } from "@mon/store";
+import type { HostUsage } from "@mon/store/internal";
 import {
   addChunkUsage,
+  addPacked,
+  addStored,
   emptyUsage,
   isWithin,
   RecentTimestamps,
   type UsagePeriods,
   type UsageRow,
-} from "@mon/store/driver";
-import { addPacked, addStored } from "@mon/store/internal";
+} from "@mon/store/internal";
 import { HostBuckets } from "../keys/host-buckets.ts";
 import { dayStart } from "../keys/key-space.ts";
 import { blocksOf } from "../keys/segment-field.ts";

@@ -1,6 +1,6 @@
-import { nextQueryTurn } from "@mon/base/internal";
-import type { HostsRequest } from "@mon/store";
-import { selectSeriesInTurns } from "@mon/store/driver";
+import { nextQueryTurn } from "@mon/base/node";
+import type { HostsRequest } from "@mon/store/internal";
+import { selectSeriesInTurns } from "@mon/store/internal";
 import type { Mirror } from "./mirror.ts";
 
 /** Returns the in-memory hosts that have no matching series. It stops searching once the requested page is full. */

@@ -1,4 +1,5 @@
-import type { HostSeries, SeriesTarget } from "@mon/store";
+import type { HostSeries } from "@mon/store";
+import type { SeriesTarget } from "@mon/store/internal";
 
 /** A selection of up to this many series is listed completely before its samples are read. */
 const seriesMax = 20_000;

@@ -1,4 +1,4 @@
-import { nextQueryTurn, registerQuery } from "@mon/base/internal";
+import { nextQueryTurn, registerQuery } from "@mon/base/node";
 import {
   compileMatchers,
   type SampleSelector,
@@ -6,8 +6,7 @@ import {
   StoreError,
   type TimeRange,
 } from "@mon/store";
-import { Catalogue, type CatalogueOptions } from "@mon/store/driver";
-import { hostMemoryBytes, inTurns, StepBudget } from "@mon/store/internal";
+import { Catalogue, type CatalogueOptions, hostMemoryBytes, inTurns, StepBudget } from "@mon/store/internal";
 import { registryPartitions } from "../keys/key-space.ts";
 import { registryPartition } from "../keys/registry-partition.ts";
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";

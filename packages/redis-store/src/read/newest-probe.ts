@@ -1,4 +1,4 @@
-import { beginsWithInstance, type HostState } from "@mon/store/driver";
+import { beginsWithInstance, type HostState } from "@mon/store/internal";
 import { instantAt } from "../keys/fragment-field.ts";
 import { pointerFieldOf, readPointer } from "../keys/latest-pointer.ts";
 import { Script } from "../servers/script.ts";

@@ -1,5 +1,5 @@
 import { type Fragment, type Partition, StoreError } from "@mon/store";
-import { fragmentsOfColumns, murmur3 } from "@mon/store/driver";
+import { fragmentsOfColumns, murmur3 } from "@mon/store/internal";
 import { readBlock } from "./block-contents.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 

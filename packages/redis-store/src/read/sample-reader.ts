@@ -1,4 +1,4 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import {
   blockMs,
   type ColumnSlice,
@@ -8,8 +8,7 @@ import {
   type SampleSelector,
   type TimeRange,
 } from "@mon/store";
-import { RunJoiner, selectInBatches } from "@mon/store/driver";
-import { listSubset, selectByTime } from "@mon/store/internal";
+import { listSubset, RunJoiner, selectByTime, selectInBatches } from "@mon/store/internal";
 import { isHostId } from "../keys/key-space.ts";
 import type { Servers } from "../servers/servers.ts";
 import { HostLink } from "./host-link.ts";

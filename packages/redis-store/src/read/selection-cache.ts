@@ -1,6 +1,6 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { HostSeries, SeriesSelector } from "@mon/store";
-import { selectSeriesInTurns } from "@mon/store/driver";
+import { selectSeriesInTurns } from "@mon/store/internal";
 import { LruCache } from "./lru-cache.ts";
 import type { Mirror } from "./mirror.ts";
 

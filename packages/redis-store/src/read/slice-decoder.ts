@@ -1,6 +1,6 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { blockMs, type Series, StoreError, seriesKey, type TimeRange } from "@mon/store";
-import { Slabs } from "@mon/store/driver";
+import { Slabs } from "@mon/store/internal";
 import { type JoinedSamples, PartJoiner, samplesOfColumn } from "../segments/part-joiner.ts";
 import type { FoundChunk } from "./chunk-reader.ts";
 import { firstFrom } from "./cut-columns.ts";

@@ -6,7 +6,7 @@ import {
   type HostArchive,
   type HostState,
   type StoredSeries,
-} from "@mon/store/driver";
+} from "@mon/store/internal";
 import { seriesOfEntry } from "../keys/series-entry.ts";
 import { slotOf } from "../servers/slot.ts";
 import { ask, bytesOf } from "./ask.ts";

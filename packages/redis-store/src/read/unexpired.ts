@@ -1,7 +1,6 @@
 /** These functions remove expired samples from the results of reads. Redis keeps them until a cleaning rewrites their day. */
 import type {
   ColumnSlice,
-  Expiry,
   Fragment,
   HostLatest,
   HostRuns,
@@ -9,6 +8,7 @@ import type {
   ReadRequest,
   TimeRange,
 } from "@mon/store";
+import type { Expiry } from "@mon/store/internal";
 
 /** Leaves out the series that have expired in all of a range. */
 export function unexpiredSeries(

@@ -1,5 +1,5 @@
 import { blockMs, StoreError } from "@mon/store";
-import { ColumnBuilder, type Slabs } from "@mon/store/driver";
+import { ColumnBuilder, type Slabs } from "@mon/store/internal";
 import { seriesListField } from "../keys/fragment-field.ts";
 import { samplesOfColumn } from "../segments/part-joiner.ts";
 import { columnsOfRows, isIntactRow, type ValueRow } from "../segments/value-rows.ts";

@@ -1,6 +1,7 @@
-import { nextQueryTurn } from "@mon/base/internal";
-import type { HostSeries, HostUsage, SeriesSelector, UsageSelector } from "@mon/store";
-import { selectSeriesInTurns, usagePeriods } from "@mon/store/driver";
+import { nextQueryTurn } from "@mon/base/node";
+import type { HostSeries, SeriesSelector } from "@mon/store";
+import type { HostUsage, UsageSelector } from "@mon/store/internal";
+import { selectSeriesInTurns, usagePeriods } from "@mon/store/internal";
 import { HostLink } from "./host-link.ts";
 import { readHostUsage } from "./host-usage.ts";
 import type { Mirror } from "./mirror.ts";

@@ -1,5 +1,5 @@
-import { type Kind, mergeColumns, type SeriesColumn } from "@mon/store";
-import { decodeColumn, Slabs } from "@mon/store/driver";
+import type { Kind, SeriesColumn } from "@mon/store";
+import { decodeColumn, mergeColumns, Slabs } from "@mon/store/internal";
 import { decodeTimeSet, type Page } from "./sections.ts";
 
 /** Decoded samples of one series, at least one. Series may share their timestamps. */

@@ -4,7 +4,7 @@
  */
 import { crc32, zstdDecompressSync } from "node:zlib";
 import { blockMs, type Kind, StoreError } from "@mon/store";
-import { ByteReader, type ColumnMemory, decodeColumn } from "@mon/store/driver";
+import { ByteReader, type ColumnMemory, decodeColumn } from "@mon/store/internal";
 import type { SegmentName } from "../keys/segment-field.ts";
 import { seriesListIdFrom } from "../series-lists/series-list-id.ts";
 import type { SeriesId } from "./series-id.ts";

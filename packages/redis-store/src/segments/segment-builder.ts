@@ -1,5 +1,5 @@
 import { blockMs, type SeriesColumn, StoreError, type TimeRange } from "@mon/store";
-import { cutSamples } from "@mon/store/driver";
+import { cutSamples } from "@mon/store/internal";
 import type { SegmentName } from "../keys/segment-field.ts";
 import { decodePage, PartJoiner, type SeriesParts, samplesOfColumn } from "./part-joiner.ts";
 import { openSection, openSeriesList, type Page, readPages, readTimeSets, type Segment } from "./sections.ts";

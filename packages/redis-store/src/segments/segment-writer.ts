@@ -1,6 +1,6 @@
 import { zstdCompressSync } from "node:zlib";
 import { blockMs, type Kind } from "@mon/store";
-import { ByteWriter, writeColumn } from "@mon/store/driver";
+import { ByteWriter, writeColumn } from "@mon/store/internal";
 import { groupBitsMax, type SegmentName } from "../keys/segment-field.ts";
 import { seriesListIdFrom } from "../series-lists/series-list-id.ts";
 import type { Samples } from "./part-joiner.ts";

@@ -1,5 +1,13 @@
-import { decodeSamples, encodeSamples, Kind, type Series } from "@mon/store";
-import { ByteReader, ByteWriter, fieldEnd, murmur3, tag, varintEnd } from "@mon/store/driver";
+import { decodeSamples, Kind, type Series } from "@mon/store";
+import {
+  ByteReader,
+  ByteWriter,
+  encodeSamples,
+  fieldEnd,
+  murmur3,
+  tag,
+  varintEnd,
+} from "@mon/store/internal";
 
 /** The 64-bit hash of a series' name and labels. It is also the series' field in the hash of its host's series. */
 export interface SeriesId {

@@ -1,5 +1,5 @@
 /** Transposes values-only fragments into columns, without rebuilding their canonical bytes. */
-import { Slabs } from "@mon/store/driver";
+import { Slabs } from "@mon/store/internal";
 
 /** The values of one fragment: a bit for each series of its list, then the values whose bits are set. */
 export interface ValueRow {

@@ -1,4 +1,4 @@
-import { fieldEnd, SampleFrame, tag, varintEnd } from "@mon/store/driver";
+import { fieldEnd, SampleFrame, tag, varintEnd } from "@mon/store/internal";
 import { seriesListStart } from "../keys/fragment-field.ts";
 import { type SeriesEntry, seriesEntries } from "../keys/series-entry.ts";
 

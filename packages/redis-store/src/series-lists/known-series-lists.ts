@@ -1,6 +1,5 @@
-import { decodeSamples, encodeSamples, type Fragment, type Series } from "@mon/store";
-import { beginsWithInstance, Layouts, stripValues } from "@mon/store/driver";
-import { slotsOf } from "@mon/store/internal";
+import { decodeSamples, type Fragment, type Series } from "@mon/store";
+import { beginsWithInstance, encodeSamples, Layouts, slotsOf, stripValues } from "@mon/store/internal";
 import { seriesListIdOf } from "../keys/fragment-field.ts";
 import { KnownLayout, KnownSeriesList } from "./known-series-list.ts";
 import { seriesListIdFrom } from "./series-list-id.ts";

@@ -1,4 +1,4 @@
-import type { SampleSlots, SeriesDictionary } from "@mon/store/driver";
+import type { SampleSlots, SeriesDictionary } from "@mon/store/internal";
 import { mixFirst } from "@mon/store/internal";
 
 /** The lists of one dictionary by their hash, and their total size in slots. */

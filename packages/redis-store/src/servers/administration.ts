@@ -1,4 +1,4 @@
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 import { Redis, type RedisOptions } from "ioredis";
 import type { ResolvedServersOptions } from "../options.ts";
 import { defaultUser, type ServerAddress } from "../wire/link.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 import { type CommandUnit, commandUnits } from "../wire/command-units.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import type { ServerAddress } from "../wire/link.ts";

@@ -1,4 +1,4 @@
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 import type { Link, LinkError } from "../wire/link.ts";
 
 /** How a lane gets its links. */

@@ -1,13 +1,6 @@
 import { randomBytes } from "node:crypto";
-import {
-  allTime,
-  type Fragment,
-  type Loss,
-  type StoreStats,
-  type TimeRange,
-  type WriteFate,
-} from "@mon/store";
-import { lossId } from "@mon/store/internal";
+import type { Fragment, StoreStats, TimeRange, WriteFate } from "@mon/store";
+import { allTime, type Loss, lossId } from "@mon/store/internal";
 import type { KeySpace } from "../keys/key-space.ts";
 import { type ServerHealth, ServerHealthWatch } from "../upkeep/server-health.ts";
 import { Evictions } from "./evictions.ts";

@@ -1,4 +1,5 @@
-import type { ChunkVersion, Partition } from "@mon/store";
+import type { Partition } from "@mon/store";
+import type { ChunkVersion } from "@mon/store/internal";
 import { bytesOfJob, type ChunkJob } from "../block-encoding.ts";
 import { dayStart } from "../keys/key-space.ts";
 import { readBlock } from "../read/block-contents.ts";

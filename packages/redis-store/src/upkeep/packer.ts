@@ -1,4 +1,5 @@
-import { blockMs, type ChunkVersion, type PackResult, type Partition, StoreError } from "@mon/store";
+import { blockMs, type Partition, StoreError } from "@mon/store";
+import type { ChunkVersion, PackResult } from "@mon/store/internal";
 import { HostBuckets } from "../keys/host-buckets.ts";
 import { dayStart } from "../keys/key-space.ts";
 import { pointerFieldOf, readPointer } from "../keys/latest-pointer.ts";

@@ -1,6 +1,7 @@
 /** The two steps of packing (R13): write the new chunk or segment, then delete the data that it replaces. */
 
-import { blockMs, type EncodedChunk, type Partition, StoreError } from "@mon/store";
+import { blockMs, type Partition, StoreError } from "@mon/store";
+import type { EncodedChunk } from "@mon/store/internal";
 import { chunkField, columnField } from "../keys/chunk-field.ts";
 import { dayMs, dayStart, type KeySpace } from "../keys/key-space.ts";
 import { sectionField, sectionFields, segmentField } from "../keys/segment-field.ts";

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
-import type { PackResult, Partition } from "@mon/store";
+import type { Partition } from "@mon/store";
+import type { PackResult } from "@mon/store/internal";
 import { bytesOfJob, type SegmentJob } from "../block-encoding.ts";
 import type { EncoderThread } from "../encoder-thread.ts";
 import { dayStart } from "../keys/key-space.ts";

@@ -1,6 +1,11 @@
 import { type Durability, decodeSamples, type Fragment, StoreError, type WriteFate } from "@mon/store";
-import { limitReason, type SeriesLimits, SeriesRoom } from "@mon/store/driver";
-import { refusedSamplesOf, withoutSamples } from "@mon/store/internal";
+import {
+  limitReason,
+  refusedSamplesOf,
+  type SeriesLimits,
+  SeriesRoom,
+  withoutSamples,
+} from "@mon/store/internal";
 import { hostIdRule, isHostId } from "../keys/key-space.ts";
 import type { SeriesEntry } from "../keys/series-entry.ts";
 import type { StoredHosts } from "../read/stored-hosts.ts";

@@ -12,10 +12,10 @@ import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import {
   PlainRedisStore,
   type PlainRedisStoreOptions,
-  type RedisLayout,
   RedisStore,
   type RedisStoreOptions,
 } from "../../src/index.ts";
+import type { RedisLayout } from "../../src/servers/store-marks.ts";
 import { optionsOf } from "./servers.ts";
 
 /** The options of each store, so that it can be reopened. */

@@ -1,4 +1,4 @@
-import { copyWords } from "@mon/base";
+import { copyWords } from "@mon/base/internal";
 import { compareBits } from "../sample/fold.ts";
 import { compareNames, compareRests, compareSeries } from "../sample/series-order.ts";
 import { tag } from "../sample/tag.ts";

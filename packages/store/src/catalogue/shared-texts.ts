@@ -1,4 +1,4 @@
-import { copyWords } from "@mon/base";
+import { copyWords } from "@mon/base/internal";
 import { isSameBytes } from "../sample/wire-walk.ts";
 
 /** Padding after the last string. Strings are copied in whole words, which may overrun their end. */

@@ -1,4 +1,4 @@
-import { bucketStart } from "@mon/hashring";
+import { bucketStart } from "@mon/hashring/internal";
 
 /** How long a block is: an hour. */
 export const blockMs = 3_600_000;

@@ -1,4 +1,4 @@
-import { Memory } from "@mon/base";
+import { Memory } from "@mon/base/internal";
 import { longHashWords, putLongHash } from "../catalogue/series-hash.ts";
 import { tag } from "../sample/tag.ts";
 import { fieldEnd, varintEnd } from "../sample/wire-walk.ts";

@@ -1,4 +1,4 @@
-import { compileExpression, compileListExpression, type Expression } from "@mon/regex";
+import { compileExpression, compileListExpression, type Expression } from "@mon/regex/internal";
 
 /** A shorter expression is cheap to compile, and has no list that is worth extracting. */
 const longLengthMin = 256;

@@ -1,4 +1,4 @@
-import { compileExpression, type Expression, expressionLimits } from "@mon/regex";
+import { compileExpression, type Expression, expressionLimits } from "@mon/regex/internal";
 import { StoreError } from "../errors.ts";
 import type { Series } from "../sample/sample.ts";
 import { cachedExpression } from "./expression-cache.ts";

@@ -1,4 +1,4 @@
-import { freeBuffer } from "@mon/base";
+import { freeBuffer } from "@mon/base/internal";
 import { type Series, seriesKey } from "../sample/sample.ts";
 import type {
   HostReader,
@@ -77,11 +77,7 @@ export async function* selectByTime<Listed>(
 }
 
 /** Reads the listed series of a host with one call of `read`. Errors of the store pass through. */
-export async function readRuns(
-  store: HostReader,
-  host: HostSeries,
-  selector: SampleSelector,
-): Promise<HostRuns> {
+async function readRuns(store: HostReader, host: HostSeries, selector: SampleSelector): Promise<HostRuns> {
   const parts = new Map<string, SeriesRun[]>(host.series.map((one) => [seriesKey(one), []]));
   const results: HostRuns[] = [];
   for await (const result of readSlices(store, host, selector)) {

@@ -1,5 +1,5 @@
 import { collect } from "../../../../tools/harness/collect.ts";
-import type { CatalogueOptions } from "../../src/driver.ts";
+import type { CatalogueOptions } from "../../src/catalogue/catalogue.ts";
 import {
   blockMs,
   type ColumnSlice,
@@ -7,17 +7,15 @@ import {
   type Fragment,
   fragmentFromSamples,
   type HostLatest,
-  type LatestSample,
   MemoryStore,
   type MetricStore,
-  type PackResult,
   type Partition,
   type ReadRequest,
   type SeriesSelector,
   seriesKey,
-  type TrimResult,
   type WriteFate,
 } from "../../src/index.ts";
+import type { LatestSample, PackResult, TrimResult } from "../../src/store.ts";
 
 /** Keeps only one fragment for each timestamp. */
 class KeepsLastFragment extends MemoryStore {

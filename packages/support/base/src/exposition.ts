@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-import { InvalidInputError } from "./internal-errors.ts";
+import { InvalidInputError } from "./invalid-input.ts";
 
 type SampleKind = "gauge" | "counter";
 

@@ -4,12 +4,35 @@
  * @packageDocumentation
  */
 
-export { connectHttp2, type Http2Connection } from "./node/connect-http2.ts";
-export { type Compression, decompress } from "./node/decompress.ts";
-export { isPoolBlocked } from "./node/is-pool-blocked.ts";
-export { latestWithin } from "./node/latest-within.ts";
-export { makeDirectory } from "./node/make-directory.ts";
-export { nextBackgroundTurn, nextQueryTurn, registerQuery } from "./node/query-turns.ts";
-export { replaceFile } from "./node/replace-file.ts";
-export { restrictDirectory } from "./node/restrict-directory.ts";
-export { isZstd } from "./node/zstd-frames.ts";
+export {
+  formatHostAndPort,
+  type HostAndPort,
+  hostAndPortPattern,
+  hostIdFromAddress,
+  isHostName,
+  isLocalAddress,
+  parseHostAndPort,
+  withLocalHost,
+} from "./address.ts";
+export { Backoff, backoffMs, fullJitter, type Random } from "./backoff.ts";
+export { BufferPool } from "./buffer-pool.ts";
+export { type Clock, monotonicNow, type Timer } from "./clock.ts";
+export { closestNames, editDistance } from "./closest-names.ts";
+export { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
+export { durationUnits, formatDuration, parseDuration } from "./duration.ts";
+export { type MetricFamily, type PrintedSample, parseSeries, splitSample, TextFormat } from "./exposition.ts";
+export { freeBuffer, freeIfWhole } from "./free-buffer.ts";
+export {
+  FrameReader,
+  type FrameReaderOptions,
+  frameHeadBytes,
+  grpcFrame,
+  isPlainGrpc,
+  writeFrameHead,
+} from "./grpc-frames.ts";
+export { InvalidInputError, isInvalidDocument } from "./invalid-input.ts";
+export { MessageError, type MessageErrorCode } from "./message-error.ts";
+export { asNewerVersion, isNewerVersion } from "./newer-version.ts";
+export { sleep } from "./sleep.ts";
+export { decompress, decompressedSize } from "./snappy.ts";
+export { TokenBucket } from "./token-bucket.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Backoff, backoffMs } from "../src/index.ts";
+import { Backoff, backoffMs } from "../src/backoff.ts";
 
 const delays = (backoff: Backoff, count: number) => Array.from({ length: count }, () => backoff.next());
 

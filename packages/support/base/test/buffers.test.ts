@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { BufferPool, freeBuffer, freeIfWhole } from "../src/index.ts";
+import { BufferPool } from "../src/buffer-pool.ts";
+import { freeBuffer, freeIfWhole } from "../src/free-buffer.ts";
 
 const createPool = () => new BufferPool({ keptBytesMax: 100, largestKeptBytes: 50 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { closestNames } from "../src/index.ts";
+import { closestNames } from "../src/closest-names.ts";
 
 it("returns similar names in any case, the most similar first, and no others", () => {
   const names = ["node_load15", "up", "node_load1", "node_memory_MemTotal_bytes"];

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { openBlackHole } from "../../../../tools/harness/black-hole.ts";
-import { connectHttp2 } from "../src/internal.ts";
+import { connectHttp2 } from "../src/node/connect-http2.ts";
 
 const reason = new Error("timed out");
 

@@ -2,7 +2,8 @@ import { randomBytes } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { constants, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { type Compression, decompress, isZstd } from "../src/internal.ts";
+import { type Compression, decompress } from "../src/node/decompress.ts";
+import { isZstd } from "../src/node/zstd-frames.ts";
 
 function read(compression: Compression, bytes: Buffer, size = bytes.length): Promise<Buffer> {
   const chunks: Buffer[] = [];

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { parseDuration } from "../src/index.ts";
+import { parseDuration } from "../src/duration.ts";
 
 const both = (text: string) => [parseDuration(text), parseDuration(text, { isStrict: true })];
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { InvalidInputError, isInvalidDocument } from "../src/internal-errors.ts";
+import { InvalidInputError, isInvalidDocument } from "../src/invalid-input.ts";
 
 function thrownBy(run: () => unknown): unknown {
   try {

@@ -2,7 +2,8 @@ import { chmodSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { makeDirectory, restrictDirectory } from "../src/internal.ts";
+import { makeDirectory } from "../src/node/make-directory.ts";
+import { restrictDirectory } from "../src/node/restrict-directory.ts";
 
 it.each([
   [0o755, 0o750],

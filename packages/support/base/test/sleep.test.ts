@@ -1,7 +1,7 @@
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { sleep } from "../src/index.ts";
-import { systemClock } from "../src/node.ts";
+import { systemClock } from "../src/node/system-clock.ts";
+import { sleep } from "../src/sleep.ts";
 
 beforeEach(() => {
   vi.useFakeTimers();

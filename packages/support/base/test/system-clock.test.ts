@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { systemClock } from "../src/node.ts";
+import { systemClock } from "../src/node/system-clock.ts";
 
 const day = 86_400_000;
 

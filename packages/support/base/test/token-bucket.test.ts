@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { TokenBucket } from "../src/index.ts";
+import { TokenBucket } from "../src/token-bucket.ts";
 
 it("lets through no more than the burst and the rate, however much is taken", () => {
   for (let seed = 1; seed <= 20; seed++) {

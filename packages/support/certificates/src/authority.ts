@@ -1,5 +1,5 @@
 import { createPrivateKey, hash, type KeyObject, randomBytes, sign, X509Certificate } from "node:crypto";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { der, sequence, serialNumber, tags, time, valuesIn } from "./der.ts";
 import { assertP256, createKeyPair, publicKeyOf } from "./key-pair.ts";
 import { commonName, hostAlternative, uriAlternative } from "./names.ts";

@@ -3,9 +3,7 @@
  *
  * Node signs bytes and parses certificates, but cannot create them. This package writes the few fields that TLS needs, and lets
  * Node sign them. It never parses untrusted input: public keys and certificates go through Node first.
- *
- * @packageDocumentation
  */
 
-export { Authority, type AuthorityOptions, type CertificateRequest } from "./authority.ts";
-export { createKeyPair, type KeyPair, provePossession, provesPossession } from "./key-pair.ts";
+export { Authority } from "./authority.ts";
+export { createKeyPair, provePossession, provesPossession } from "./key-pair.ts";

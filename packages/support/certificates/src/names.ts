@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { der, sequence, tags } from "./der.ts";
 
 const idCommonName = Buffer.from("0603550403", "hex");

@@ -7,7 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import { describe, expect, it } from "vitest";
-import { Authority, createKeyPair, provePossession, provesPossession } from "../src/index.ts";
+import { Authority } from "../src/authority.ts";
+import { createKeyPair, provePossession, provesPossession } from "../src/key-pair.ts";
 
 const hour = 3_600_000;
 const nowMs = Date.now();

@@ -1,5 +1,4 @@
-import { parseDuration } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError, parseDuration } from "@mon/base/internal";
 import type { FileReference, Finding, FindingKind } from "./findings.ts";
 import { kubernetesObjectProblem } from "./kubernetes-object.ts";
 import { yamlValueOf } from "./yaml.ts";

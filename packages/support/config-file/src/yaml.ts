@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import {
   Composer,
   type Document,

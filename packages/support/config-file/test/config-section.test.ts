@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { ConfigSection } from "../src/internal.ts";
+import { ConfigSection } from "../src/config-section.ts";
 
 it("collects the findings of all sections, and has none for an empty field", () => {
   const file = ConfigSection.parse("jobs: [{ a: [1], b: [], c: }]");

@@ -1,7 +1,7 @@
 /** File reads run in libuv's thread pool, which a hung disk fills. An alert about that disk must still be sent. */
 import { readFileSync, statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { isPoolBlocked } from "@mon/base/internal";
+import { isPoolBlocked } from "@mon/base/node";
 
 const waitMs = 1_000;
 

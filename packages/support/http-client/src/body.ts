@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { decompress } from "@mon/base/internal";
+import { decompress } from "@mon/base/node";
 
 /** Returns the decompressed body of a response. Ending the iteration early closes the connection. */
 export function decodedBody(response: IncomingMessage): AsyncIterable<Buffer> {

@@ -1,6 +1,6 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
-import type { Clock } from "@mon/base";
-import type { HttpClientConfig } from "@mon/config-file/http";
+import type { Clock } from "@mon/base/internal";
+import type { HttpClientConfig } from "@mon/config-file/internal";
 import { TokenSource } from "./oauth2.ts";
 import { basicCredentials, secretText, userOf } from "./secrets.ts";
 import { Transport, type TransportOptions } from "./transport.ts";

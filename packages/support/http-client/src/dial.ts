@@ -1,6 +1,6 @@
 import { addAbortListener } from "node:events";
 import { connect, isIPv4, isIPv6, type Socket } from "node:net";
-import type { HostAndPort } from "@mon/base/address";
+import type { HostAndPort } from "@mon/base/internal";
 import { HostResolver } from "./dns/host-resolver.ts";
 import { failureText } from "./messages.ts";
 

@@ -1,6 +1,6 @@
 import { addAbortListener } from "node:events";
-import type { Clock } from "@mon/base";
-import type { OAuth2Config } from "@mon/config-file/http";
+import type { Clock } from "@mon/base/internal";
+import type { OAuth2Config } from "@mon/config-file/internal";
 import { readBody } from "./body.ts";
 import { failureText, redactedUrl } from "./messages.ts";
 import { basicCredentials, secretText } from "./secrets.ts";

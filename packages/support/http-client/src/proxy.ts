@@ -1,7 +1,6 @@
 import { BlockList, isIP } from "node:net";
-import { type HostAndPort, parseHostAndPort } from "@mon/base/address";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import type { ProxyConfig } from "@mon/config-file/http";
+import { type HostAndPort, InvalidInputError, parseHostAndPort } from "@mon/base/internal";
+import type { ProxyConfig } from "@mon/config-file/internal";
 
 /** A proxy would connect to its own machine for these hosts. */
 const localHosts = ["localhost", "127.0.0.1", "::1"];

@@ -1,8 +1,8 @@
 import { isIP } from "node:net";
 import { unescape as decodePercent } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
-import type { Secret, TlsConfig } from "@mon/config-file/http";
-import { pemOf, textOf } from "@mon/config-file/text";
+import type { Secret, TlsConfig } from "@mon/config-file/internal";
+import { pemOf, textOf } from "@mon/config-file/internal";
 import { readSmallFile } from "./blocked-pool.ts";
 import { checkName } from "./tls/server-name.ts";
 

@@ -1,7 +1,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { connect, type Socket } from "node:net";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import type { HttpClientConfig } from "@mon/config-file/http";
+import { InvalidInputError } from "@mon/base/internal";
+import type { HttpClientConfig } from "@mon/config-file/internal";
 import { dial } from "./dial.ts";
 import { ConnectionPool, exchange, type Message, type Route } from "./exchange.ts";
 import { failureText } from "./messages.ts";

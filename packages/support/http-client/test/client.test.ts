@@ -11,7 +11,8 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { TestAuthority } from "../../../../tools/harness/certificate.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { HttpClient, type HttpClientOptions, type HttpRequest, readBody } from "../src/index.ts";
+import { readBody } from "../src/body.ts";
+import { HttpClient, type HttpClientOptions, type HttpRequest } from "../src/client.ts";
 import { listen } from "./listen.ts";
 
 const authority = new TestAuthority();

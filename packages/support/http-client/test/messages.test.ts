@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { redactedText, redactedUrl } from "../src/index.ts";
+import { redactedText, redactedUrl } from "../src/messages.ts";
 
 it.each([
   "postgres://app:hunter2@db:5432/shop?sslmode=disable",

@@ -1,7 +1,8 @@
 import { createServer, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { HttpClient, type HttpRequest, readBody } from "../src/index.ts";
+import { readBody } from "../src/body.ts";
+import { HttpClient, type HttpRequest } from "../src/client.ts";
 import { listen } from "./listen.ts";
 
 const ok = "HTTP/1.1 200 OK";

@@ -3,11 +3,12 @@ import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, get as nodeGet, type ServerOptions } from "node:https";
-import type { TlsConfig } from "@mon/config-file/http";
+import type { TlsConfig } from "@mon/config-file/internal";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { TestAuthority } from "../../../../tools/harness/certificate.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { HttpClient, readBody } from "../src/index.ts";
+import { readBody } from "../src/body.ts";
+import { HttpClient } from "../src/client.ts";
 import { listen } from "./listen.ts";
 
 const folder = await TempDirectory.create();
@@ -51,7 +52,7 @@ it("trusts the system's authorities, without changing what the rest of the proce
   onTestFinished(() => void vi.unstubAllEnvs());
   // The authorities are read once for each instance of the module.
   vi.resetModules();
-  const client = new (await import("../src/index.ts")).HttpClient();
+  const client = new (await import("../src/internal.ts")).HttpClient();
   const installed = await serve(["installed"]);
   expect([await get(await serve(), {}, client), await get(installed, {}, client)]).toEqual(["ok", "ok"]);
   await expect(once(nodeGet(installed), "response")).rejects.toThrow("self-signed");

@@ -2,7 +2,7 @@ import { constants } from "node:fs";
 import { type FileHandle, open, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { LevelDbFiles } from "@mon/leveldb-check";
+import type { LevelDbFiles } from "@mon/leveldb-check/internal";
 
 /** The files of a LevelDB, for `examine`. @param turn - by default yields to the event loop after each piece */
 export function levelFiles(directory: string, turn: LevelDbFiles["turn"] = breathe): LevelDbFiles {

@@ -3,7 +3,8 @@ import { once } from "node:events";
 import { readdir, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { DirectoryLock, rootOf } from "../src/index.ts";
+import { DirectoryLock } from "../src/directory-lock.ts";
+import { rootOf } from "../src/root-error.ts";
 import { temporaryDirectory } from "./directory.ts";
 
 async function codeOf(acquiring: Promise<DirectoryLock>): Promise<string> {

@@ -1,9 +1,10 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { examine } from "@mon/leveldb-check";
+import { examine } from "@mon/leveldb-check/internal";
 import { Level } from "level";
 import { expect, it } from "vitest";
-import { levelFiles, rootOf } from "../src/index.ts";
+import { levelFiles } from "../src/level-files.ts";
+import { rootOf } from "../src/root-error.ts";
 import { temporaryDirectory } from "./directory.ts";
 
 it("a LevelDB on a disk is examined through them", async () => {

@@ -1,5 +1,5 @@
 /** Takes the lock of a directory, says so, and keeps it until it is killed. */
-import { DirectoryLock } from "../src/index.ts";
+import { DirectoryLock } from "../src/directory-lock.ts";
 
 await DirectoryLock.acquire(process.argv[2]!);
 // Keep the IPC channel referenced, or the process would exit.

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { decompress, decompressedSize } from "@mon/base/snappy";
+import { decompress, decompressedSize } from "@mon/base/internal";
 import { crc32c, masked } from "./crc32c.ts";
 import { type OpenFile, turnBytes } from "./files.ts";
 import { VarintReader, varint } from "./varint.ts";

@@ -1,9 +1,9 @@
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { LevelDbFiles } from "@mon/leveldb-check";
 import { Level } from "level";
 import { onTestFinished } from "vitest";
+import type { LevelDbFiles } from "../src/files.ts";
 
 /** Creates a directory that is removed when the test ends. */
 async function temporaryDirectory(): Promise<string> {

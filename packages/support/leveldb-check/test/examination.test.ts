@@ -1,5 +1,6 @@
-import { examine, LevelDbError } from "@mon/leveldb-check";
 import { describe, expect, it } from "vitest";
+import { LevelDbError } from "../src/errors.ts";
+import { examine } from "../src/examination.ts";
 import { type Contents, filesOf, flipped, mark, writtenDatabase } from "./database.ts";
 
 const isFull = process.env.MON_TEST === "full";

@@ -1,17 +1,8 @@
-import {
-  currentManifest,
-  encodeManifest,
-  isSoundBlock,
-  type Manifest,
-  manifestOf,
-  readStructure,
-  recoverStructure,
-  remainsOf,
-  spanOf,
-  type TableEntry,
-  type TableStructure,
-} from "@mon/leveldb-check";
 import { describe, expect, it } from "vitest";
+import { isSoundBlock } from "../src/block.ts";
+import { currentManifest } from "../src/current.ts";
+import { encodeManifest, type Manifest, manifestOf, type TableEntry } from "../src/manifest.ts";
+import { readStructure, recoverStructure, remainsOf, spanOf, type TableStructure } from "../src/table.ts";
 import { type Contents, entriesOf, filesOf, flipped, writtenDatabase } from "./database.ts";
 
 const isFull = process.env.MON_TEST === "full";

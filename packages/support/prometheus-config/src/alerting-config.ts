@@ -1,7 +1,7 @@
 import { posix } from "node:path";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
+import type { HttpClientConfig } from "@mon/config-file/internal";
 import { type ConfigSection, readHttpClientConfig } from "@mon/config-file/internal";
-import type { HttpClientConfig } from "@mon/http-client";
 import { type LabelSet, type RelabelRule, relabel } from "./relabel.ts";
 import { readRelabelRule } from "./relabel-config.ts";
 import {

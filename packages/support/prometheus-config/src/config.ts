@@ -1,5 +1,4 @@
-import { formatDuration } from "@mon/base";
-import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
+import { formatDuration, InvalidInputError, isInvalidDocument } from "@mon/base/internal";
 import type { ConfigSection, Finding, FindingKind } from "@mon/config-file/internal";
 import { type AlertingConfig, readAlerting } from "./alerting-config.ts";
 import { matchingFiles, missingFileWarnings, parseConfigFile } from "./files.ts";

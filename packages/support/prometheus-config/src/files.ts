@@ -1,8 +1,7 @@
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, normalize } from "node:path";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { ConfigSection, type FileReference, type Finding } from "@mon/config-file/internal";
-import { textOf } from "@mon/config-file/text";
+import { InvalidInputError } from "@mon/base/internal";
+import { ConfigSection, type FileReference, type Finding, textOf } from "@mon/config-file/internal";
 
 /** Reads and parses a YAML file. @throws {RangeError} if it is unreadable or malformed */
 export function parseConfigFile(file: string): ConfigSection {

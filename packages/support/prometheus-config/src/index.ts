@@ -1,8 +1,7 @@
 /**
  * Reads Prometheus's configuration file, and derives scrape targets and Alertmanagers from it.
- *
- * @packageDocumentation
  */
+
 export { type AlertmanagerSet, alertmanagerUrl } from "./alerting-config.ts";
 export {
   loadPrometheusConfig,
@@ -23,4 +22,4 @@ export {
   type Target,
   targetOf,
 } from "./target.ts";
-export { discoveredLabels, type TargetOrigins } from "./target-origins.ts";
+export { discoveredLabels } from "./target-origins.ts";

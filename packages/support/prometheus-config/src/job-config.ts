@@ -1,4 +1,4 @@
-import { formatDuration } from "@mon/base";
+import { formatDuration } from "@mon/base/internal";
 import { type ConfigSection, readHttpClientConfig } from "@mon/config-file/internal";
 import { type Job, jobTarget } from "./job.ts";
 import { acceptHeader, escapingSchemes, type ScrapeProtocol, scrapeProtocols } from "./protocols.ts";

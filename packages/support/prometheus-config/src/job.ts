@@ -1,6 +1,10 @@
-import { parseDuration } from "@mon/base";
-import { hostIdFromAddress, isLocalAddress, withLocalHost } from "@mon/base/address";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import {
+  hostIdFromAddress,
+  InvalidInputError,
+  isLocalAddress,
+  parseDuration,
+  withLocalHost,
+} from "@mon/base/internal";
 import { type LabelSet, relabel } from "./relabel.ts";
 import { type JobSettings, type Target, targetOf } from "./target.ts";
 import { baseUrlOf, discoveredLabels, type TargetOrigins } from "./target-origins.ts";

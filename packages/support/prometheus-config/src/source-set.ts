@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { TargetDiscovery, type TargetGroup, type TargetSource } from "@mon/hostmgr/targets";
 import type { TargetSourceConfig } from "@mon/hostmgr-node/targets";
 import type { TargetOrigins } from "./target-origins.ts";

@@ -1,9 +1,10 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import type { ConfigSection } from "@mon/config-file/internal";
-import type { Labels, TargetGroup } from "@mon/hostmgr/targets";
-import { readTargetSources } from "@mon/hostmgr-node/internal-target-config";
+import type { Labels } from "@mon/hostmgr/internal";
+import type { TargetGroup } from "@mon/hostmgr/targets";
+import { readTargetSources } from "@mon/hostmgr-node/internal";
 import type { TargetSourceConfig } from "@mon/hostmgr-node/targets";
-import { redactedText } from "@mon/http-client";
+import { redactedText } from "@mon/http-client/internal";
 import { type LabelSet, type RelabelRule, setLabel } from "./relabel.ts";
 import { readRelabelRule } from "./relabel-config.ts";
 

@@ -1,7 +1,7 @@
 import { unescape as decodePercent } from "node:querystring";
-import { hostIdFromAddress } from "@mon/base/address";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { type HttpClientConfig, redactedUrl } from "@mon/http-client";
+import { hostIdFromAddress, InvalidInputError } from "@mon/base/internal";
+import type { HttpClientConfig } from "@mon/config-file/internal";
+import { redactedUrl } from "@mon/http-client/internal";
 import { acceptHeader, type ScrapeProtocol } from "./protocols.ts";
 import { type RelabelRule, sortedLabels } from "./relabel.ts";
 

@@ -3,14 +3,14 @@ import { join } from "node:path";
 import { ConfigSection } from "@mon/config-file/internal";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
+import { alertmanagerUrl } from "../src/alerting-config.ts";
 import {
-  alertmanagerUrl,
   loadPrometheusConfig,
   type PrometheusConfig,
   type ReadOptions,
   readPrometheusConfig,
-  staticTargets,
-} from "../src/index.ts";
+} from "../src/config.ts";
+import { staticTargets } from "../src/job.ts";
 
 function read(text: string, options: ReadOptions = {}): PrometheusConfig {
   return readPrometheusConfig(ConfigSection.parse(text, { directory: "/absent" }), {

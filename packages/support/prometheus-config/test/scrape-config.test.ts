@@ -1,14 +1,8 @@
 import { ConfigSection } from "@mon/config-file/internal";
 import { describe, expect, it } from "vitest";
-import {
-  assertDistinct,
-  distinctTargets,
-  type PrometheusConfig,
-  readPrometheusConfig,
-  staticTargets,
-  type Target,
-  targetOf,
-} from "../src/index.ts";
+import { type PrometheusConfig, readPrometheusConfig } from "../src/config.ts";
+import { staticTargets } from "../src/job.ts";
+import { assertDistinct, distinctTargets, type Target, targetOf } from "../src/target.ts";
 
 const defaults = { ownHostId: "web-1", intervalMs: 15_000 };
 

@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { RE2JS } from "re2js";
 import { Automaton } from "./automaton.ts";
 import { expressionSize } from "./expression-size.ts";

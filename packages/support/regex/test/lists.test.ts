@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { RE2JS } from "re2js";
 import { expect, it } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
-import { compileListExpression } from "../src/index.ts";
+import { compileListExpression } from "../src/expression.ts";
 
 const joined = (pieces: readonly string[], minLength: number, maxLength: number, separator = "") =>
   fc.array(fc.constantFrom(...pieces), { minLength, maxLength }).map((parts) => parts.join(separator));

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { replaceFile } from "@mon/base/internal";
+import { replaceFile } from "@mon/base/node";
 import type { Logger } from "./logger.ts";
 
 interface JsonFileOptions {

@@ -1,6 +1,6 @@
 import { accessSync, constants } from "node:fs";
 import { resolve } from "node:path";
-import { makeDirectory } from "@mon/base/internal";
+import { makeDirectory } from "@mon/base/node";
 import { StoreError } from "@mon/store";
 
 /** Creates a broker's data directory. @throws {StoreError} STORE_UNUSABLE if it cannot be created or is not writable */

@@ -1,6 +1,5 @@
 import { readFileSync } from "node:fs";
-import { ConfigError, type ConfigProblem, fileProblem } from "@mon/config-file";
-import { pemOf } from "@mon/config-file/text";
+import { ConfigError, type ConfigProblem, fileProblem, pemOf } from "@mon/config-file/internal";
 
 /**
  * Reads a file whose path is the value of a configuration key or flag.

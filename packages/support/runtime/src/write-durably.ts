@@ -1,7 +1,6 @@
 import { renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { replaceFile } from "@mon/base/internal";
-import { syncDirectorySync } from "@mon/base/node";
+import { replaceFile, syncDirectorySync } from "@mon/base/node";
 
 /** Creates or replaces a small file atomically. It is the blocking form of {@link replaceFile}, which is safer if the disk hangs. */
 export function writeDurably(path: string, text: string): void {

@@ -1,4 +1,4 @@
-import { type Clock, monotonicNow } from "@mon/base";
+import { type Clock, monotonicNow } from "@mon/base/internal";
 import type { ShareRequest, ShareResponse } from "@mon/client/internal";
 import { pause } from "./pause.ts";
 import type { Reachability } from "./reachability.ts";

@@ -1,4 +1,4 @@
-import { type Clock, sleep } from "@mon/base";
+import { type Clock, sleep } from "@mon/base/internal";
 
 /** Waits, unless the signal fires first. */
 export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {

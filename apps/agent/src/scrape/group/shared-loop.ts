@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { Target } from "@mon/prometheus-config";
 import type { Loop, ScrapeLoopDeps } from "../scrape-loop.ts";
 import { refusedScrape, type ScrapeResult, type TargetScraper } from "../target-scraper.ts";

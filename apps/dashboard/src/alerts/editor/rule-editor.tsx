@@ -1,5 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { expandIntervals } from "@mon/promql/internal-intervals";
+import { expandIntervals } from "@mon/promql/internal";
 import { type AlertRule, AlertService, type RuleGroup, RuleKind } from "@mon/proto";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";

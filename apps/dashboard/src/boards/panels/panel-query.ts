@@ -1,4 +1,4 @@
-import { expandDurations, hasVariable } from "@mon/promql/internal-intervals";
+import { expandDurations, hasVariable } from "@mon/promql/internal";
 import type { PromqlResult, When } from "../../api/promql.ts";
 import { type Grid, gridOver } from "../../charts/step.ts";
 import type { Interval } from "../../time/time-range.ts";

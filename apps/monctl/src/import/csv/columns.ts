@@ -1,5 +1,5 @@
+import type { SeriesIdentity } from "@mon/prometheus";
 import { isHostId, type LabelPair, MalformedInput } from "@mon/prometheus/formats";
-import type { SeriesIdentity } from "@mon/prometheus/internal";
 import { MonctlError } from "../../errors.ts";
 import { parseSelector } from "../../selector.ts";
 import { printable } from "../../text.ts";

@@ -1,5 +1,5 @@
+import { atLine, SampleGatherer, type TextLine, textLines } from "@mon/prometheus";
 import { MalformedInput, type SeriesSamples } from "@mon/prometheus/formats";
-import { atLine, SampleGatherer, type TextLine, textLines } from "@mon/prometheus/internal";
 import { printable } from "../../text.ts";
 import type { CountFiltered } from "../series-filters.ts";
 import { assertColumnsExist, type ColumnOptions, describeColumns, rolesOf } from "./columns.ts";

@@ -1,5 +1,5 @@
+import type { TextLine } from "@mon/prometheus";
 import { MalformedInput } from "@mon/prometheus/formats";
-import type { TextLine } from "@mon/prometheus/internal";
 import { isAnnotation, type KnownExport, knownExportOf } from "./known-exports.ts";
 import { isNumber } from "./numbers.ts";
 import { type CsvRecord, RecordParser } from "./records.ts";

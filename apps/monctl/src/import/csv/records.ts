@@ -1,5 +1,5 @@
+import type { TextLine } from "@mon/prometheus";
 import { MalformedInput } from "@mon/prometheus/formats";
-import type { TextLine } from "@mon/prometheus/internal";
 
 /** A row that has at least one non-empty cell. */
 export interface CsvRecord {

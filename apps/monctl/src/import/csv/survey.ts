@@ -1,5 +1,5 @@
+import { isExportedHistogram } from "@mon/prometheus";
 import { MalformedInput } from "@mon/prometheus/formats";
-import { isExportedHistogram } from "@mon/prometheus/internal";
 import { DateOrderEvidence } from "./date-order.ts";
 import type { CsvHeader } from "./header.ts";
 import { DecimalEvidence, type DecimalMark, hasUnit, isMissing, notANumber } from "./numbers.ts";

@@ -1,10 +1,10 @@
-import { MalformedInput, parseNanBits } from "@mon/prometheus/formats";
 import {
   isExportedHistogram,
   parseExportedHistogram,
   type SampleGatherer,
   type SampleValue,
-} from "@mon/prometheus/internal";
+} from "@mon/prometheus";
+import { MalformedInput, parseNanBits } from "@mon/prometheus/formats";
 import type { CountFiltered } from "../series-filters.ts";
 import { SeriesNamer } from "./columns.ts";
 import type { CsvHeader } from "./header.ts";

@@ -1,5 +1,5 @@
+import { textLines } from "@mon/prometheus";
 import { MalformedInput } from "@mon/prometheus/formats";
-import { textLines } from "@mon/prometheus/internal";
 import { type CsvHeader, nextHeader } from "./header.ts";
 import { isAnnotation } from "./known-exports.ts";
 import { type CsvRecord, RecordParser } from "./records.ts";

@@ -1,4 +1,4 @@
-import type { Secret } from "@mon/config-file/http";
+import type { Secret } from "@mon/config-file/internal";
 import { readSecret } from "@mon/config-file/internal";
 import { slack as service } from "../chat/slack.ts";
 import type { ConfigEntry, IntegrationKind } from "../config-entry.ts";

@@ -1,14 +1,15 @@
-import { alertUrl, fingerprintOf } from "@mon/alerts";
-import type { Silence } from "@mon/alerts/agreed";
+import type { Silence } from "@mon/alerts/internal";
 import {
+  alertUrl,
   compareAlerts,
   compileAlertMatchers,
   createSilenceFinder,
+  fingerprintOf,
   groupLabelsOf,
   mutingIntervals,
   type Route,
   type RoutedAlert,
-} from "@mon/alerts/internal/routing";
+} from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import { validMs } from "../notifiers/alertmanager.ts";
 import { filterOf, flagOf } from "./request.ts";

@@ -1,4 +1,4 @@
-import { type AlertPost, bytesOf, postedLimits } from "@mon/alerts/internal/routing";
+import { type AlertPost, bytesOf, postedLimits } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import type { JsonField } from "./request.ts";
 

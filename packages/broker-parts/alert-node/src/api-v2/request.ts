@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { parseMatcher } from "@mon/alerts/internal/routing";
+import { parseMatcher } from "@mon/alerts/internal";
 import { mediaTypeOf, type Reservation, readBody } from "@mon/rpc";
 import { compileMatchers, type Matcher } from "@mon/store";
 

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { Silence } from "@mon/alerts/agreed";
-import { agreedLimits, compileAlertMatchers, matcherText } from "@mon/alerts/internal/routing";
+import type { Silence } from "@mon/alerts/internal";
+import { agreedLimits, compileAlertMatchers, matcherText } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import type { Caller } from "@mon/rpc";
 import type { Matcher } from "@mon/store";

@@ -1,4 +1,4 @@
-import { defaultReceiver, type Route } from "@mon/alerts/internal/routing";
+import { defaultReceiver, type Route } from "@mon/alerts/internal";
 import type { AlertCluster } from "../alert-cluster.ts";
 import type { AlertSettings } from "../prometheus-settings.ts";
 import type { Notifier } from "../routing/notifier.ts";

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type Clock, monotonicNow, sleep, type Timer } from "@mon/base";
-import { EvaluatorState, type EvaluatorStatusSchema, type SyncAlertsResponse } from "@mon/proto";
+import { type Clock, monotonicNow, sleep, type Timer } from "@mon/base/internal";
+import { EvaluatorState, type EvaluatorStatusSchema, type SyncAlertsResponse } from "@mon/proto/internal";
 import { addGauges, type Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { AlertCluster } from "../alert-cluster.ts";

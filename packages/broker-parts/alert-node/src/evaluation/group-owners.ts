@@ -1,6 +1,6 @@
 import { type ClusterState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
-import { EvaluatorState } from "@mon/proto";
+import { EvaluatorState } from "@mon/proto/internal";
 
 /** A member that could take a group. */
 export interface Candidate {

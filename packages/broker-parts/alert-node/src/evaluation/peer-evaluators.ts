@@ -1,5 +1,5 @@
 import { defaultFailureDetectorOptions } from "@mon/cluster";
-import { EvaluatorState, type SyncAlertsResponse } from "@mon/proto";
+import { EvaluatorState, type SyncAlertsResponse } from "@mon/proto/internal";
 import type { AlertCluster } from "../alert-cluster.ts";
 
 /** What another broker last said about its evaluation of rules. */

@@ -1,11 +1,12 @@
-import { type Alert, type AlertingRule, canProduce } from "@mon/alerts";
+import type { Alert, AlertingRule } from "@mon/alerts";
 import {
+  canProduce,
   commonLabels,
   extendedLabels,
   includesLabels,
   isAboutMon,
   isStarterRule,
-} from "@mon/alerts/internal/routing";
+} from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 
 type Candidate = Pick<Alert, "annotations" | "labels">;

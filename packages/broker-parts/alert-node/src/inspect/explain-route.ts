@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { explainRoute, type Routing, type TargetLabels } from "@mon/alerts/internal/routing";
+import { explainRoute, type Routing, type TargetLabels } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import { AlertState, type ExplainRouteRequest, type ExplainRouteResponseSchema, RuleKind } from "@mon/proto";
 import type { AlertsRequest, AllAlerts } from "../alert-directory.ts";

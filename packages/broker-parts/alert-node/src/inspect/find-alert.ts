@@ -3,19 +3,23 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import {
   type Alert,
   type AlertingRule,
+  GroupEvaluator,
+  type RuleStore,
+  type TemplateSettings,
+} from "@mon/alerts";
+import {
   type AlertPeriod,
   alertSeries,
   canProduce,
   fingerprintOf,
-  GroupEvaluator,
+  includesLabels,
+  isStarterAlert,
   queryVector,
-  type RuleStore,
   readAlertHistory,
-  type TemplateSettings,
-} from "@mon/alerts";
-import { includesLabels, isStarterAlert } from "@mon/alerts/internal/routing";
+} from "@mon/alerts/internal";
 import type { AlertsConfig } from "@mon/config";
-import { isLabelName, Labels } from "@mon/promql";
+import { Labels } from "@mon/promql";
+import { isLabelName } from "@mon/promql/internal";
 import {
   type Alert as AlertMessage,
   type AlertRule,

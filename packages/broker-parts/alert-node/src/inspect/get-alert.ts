@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { fingerprintOf, watchedQuery } from "@mon/alerts";
-import type { Relabel } from "@mon/alerts/internal/routing";
+import type { Relabel } from "@mon/alerts/internal";
+import { fingerprintOf, watchedQuery } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import type { GetAlertRequest, GetAlertResponseSchema } from "@mon/proto";
 import type { AlertAgreement } from "../agreement.ts";

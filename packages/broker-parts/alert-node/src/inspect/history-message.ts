@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type AlertPeriod, fingerprintOf } from "@mon/alerts";
+import { type AlertPeriod, fingerprintOf } from "@mon/alerts/internal";
 import type { Labels } from "@mon/promql";
 import type { AlertHistorySchema, AlertPeriodSchema } from "@mon/proto";
 import { hostIdOf } from "../host-id.ts";

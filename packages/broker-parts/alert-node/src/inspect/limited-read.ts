@@ -1,5 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { formatDuration } from "@mon/config";
 import type { QueryOptions, SeriesSource } from "@mon/promql";
 import type { ConcurrencyLimiter } from "@mon/rpc";

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { readAlertHistory } from "@mon/alerts";
+import { readAlertHistory } from "@mon/alerts/internal";
 import type { ListAlertHistoryRequest, ListAlertHistoryResponseSchema } from "@mon/proto";
 import { hostIdOf } from "../host-id.ts";
 import { historyMessages } from "./history-message.ts";

@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { compileAlertMatchers, type Relabel } from "@mon/alerts/internal/routing";
+import { compileAlertMatchers, type Relabel } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import {
   type Alert,

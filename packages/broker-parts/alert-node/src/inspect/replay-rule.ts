@@ -1,7 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type Firing, parseRuleFile, type RuleGroup, replayStepMs, replaySteps } from "@mon/alerts";
-import { nextQueryTurn } from "@mon/base/internal";
+import { parseRuleFile, type RuleGroup } from "@mon/alerts";
+import { type Firing, replayStepMs, replaySteps } from "@mon/alerts/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { AlertsConfig } from "@mon/config";
 import type { AlertRule, ReplayRuleRequest, ReplayRuleResponseSchema } from "@mon/proto";
 import { externalLabelsOf } from "../outgoing-labels.ts";

@@ -1,11 +1,6 @@
-import {
-  type HttpRequest,
-  type HttpResponse,
-  RefusalError,
-  refusesContent,
-} from "@mon/alerts/internal/receivers";
+import { type HttpRequest, type HttpResponse, RefusalError, refusesContent } from "@mon/alerts/internal";
 import type { AlertmanagerAuthConfig } from "@mon/config";
-import type { HttpClientConfig } from "@mon/http-client";
+import type { HttpClientConfig } from "@mon/config-file/internal";
 import { sendRequest } from "./http-client.ts";
 
 /** This is enough for a list of about 50,000 silences. */

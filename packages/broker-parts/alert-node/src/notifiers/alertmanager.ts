@@ -1,6 +1,6 @@
-import { type Alert, AlertFeed, alertUrl } from "@mon/alerts";
-import { isWatchdog, type Relabel } from "@mon/alerts/internal/routing";
-import { Backoff } from "@mon/base";
+import type { Alert } from "@mon/alerts";
+import { AlertFeed, alertUrl, isWatchdog, type Relabel } from "@mon/alerts/internal";
+import { Backoff } from "@mon/base/internal";
 import { followedBy, relabeled } from "../outgoing-labels.ts";
 import type { AlertmanagerEndpoint, AlertSettings } from "../prometheus-settings.ts";
 import { callAlertmanager } from "./alertmanager-api.ts";

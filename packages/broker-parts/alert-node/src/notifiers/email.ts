@@ -1,13 +1,14 @@
-import { alertUrl, notificationText } from "@mon/alerts";
 import {
+  alertUrl,
   deliverMail,
   type IntegrationDeps,
+  notificationText,
   type SendMessage,
   type SmtpServer,
   type TlsAdvice,
-} from "@mon/alerts/internal/receivers";
+} from "@mon/alerts/internal";
 import type { AlertsConfig } from "@mon/config";
-import type { Secret } from "@mon/config-file/http";
+import type { Secret } from "@mon/config-file/internal";
 import { readPem } from "@mon/runtime";
 
 type EmailConfig = AlertsConfig["email"];

@@ -1,11 +1,7 @@
 import { unescape as percentDecode } from "node:querystring";
-import {
-  type HttpCredentials,
-  type HttpRequest,
-  type HttpResponse,
-  redact,
-} from "@mon/alerts/internal/receivers";
-import { failureText, HttpClient, type HttpClientConfig } from "@mon/http-client";
+import { type HttpCredentials, type HttpRequest, type HttpResponse, redact } from "@mon/alerts/internal";
+import type { HttpClientConfig } from "@mon/config-file/internal";
+import { failureText, HttpClient } from "@mon/http-client/internal";
 
 export const userAgent = "mon-broker";
 const shownLengthMax = 300;

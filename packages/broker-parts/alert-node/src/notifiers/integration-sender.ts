@@ -1,12 +1,13 @@
-import { type Alert, notificationText } from "@mon/alerts";
+import type { Alert } from "@mon/alerts";
+import type { Dispatch, Dispatcher } from "@mon/alerts/internal";
 import {
   type GroupNotification,
   type Integration,
+  notificationText,
   RefusalError,
   type SendMessage,
-} from "@mon/alerts/internal/receivers";
-import type { Dispatch, Dispatcher } from "@mon/alerts/internal/routing";
-import { type Clock, monotonicNow } from "@mon/base";
+} from "@mon/alerts/internal";
+import { type Clock, monotonicNow } from "@mon/base/internal";
 import { RateLimiter } from "./rate-limiter.ts";
 import { type AlertSnapshot, type Delivery, deliveredAlert, type Receiver, reasonOf } from "./receiver.ts";
 import { outcomeOf, RefusedAlerts, type SendOutcome } from "./refused-alerts.ts";

@@ -1,23 +1,24 @@
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
-import { alertUrl, notificationText } from "@mon/alerts";
 import {
+  alertUrl,
   chatServices,
   createChat,
   createWebhook,
   type Integration,
   NotificationTemplates,
+  notificationText,
   type RateLimit,
   type ReceiversConfig,
   type SendMessage,
   type Transport,
   undefinedTemplates,
-} from "@mon/alerts/internal/receivers";
-import type { Clock } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
+} from "@mon/alerts/internal";
+import type { Clock } from "@mon/base/internal";
+import { InvalidInputError } from "@mon/base/internal";
 import type { AlertsConfig } from "@mon/config";
-import { textOf } from "@mon/config-file/text";
-import { secretText } from "@mon/http-client";
+import { textOf } from "@mon/config-file/internal";
+import { secretText } from "@mon/http-client/internal";
 import type { Logger } from "@mon/runtime";
 import { filesOfPattern } from "../rule-files.ts";
 import { createEmail } from "./email.ts";

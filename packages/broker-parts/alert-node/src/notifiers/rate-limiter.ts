@@ -1,4 +1,4 @@
-import type { RateLimit } from "@mon/alerts/internal/receivers";
+import type { RateLimit } from "@mon/alerts/internal";
 
 /** The dependencies of a {@link RateLimiter}. */
 export interface RateLimiterDeps {

@@ -1,5 +1,5 @@
 import type { Alert } from "@mon/alerts";
-import type { DispatchConditions, OutgoingAlert } from "@mon/alerts/internal/routing";
+import type { DispatchConditions, OutgoingAlert } from "@mon/alerts/internal";
 
 /** One attempt to send a message, and the receiver's response. */
 export interface Delivery {

@@ -1,5 +1,5 @@
 import type { Alert } from "@mon/alerts";
-import type { Integration } from "@mon/alerts/internal/receivers";
+import type { Integration } from "@mon/alerts/internal";
 import {
   type ClusterAlerts,
   Dispatcher,
@@ -7,7 +7,7 @@ import {
   type RoutedAlert,
   Routing,
   type RoutingOptions,
-} from "@mon/alerts/internal/routing";
+} from "@mon/alerts/internal";
 import type { Logger } from "@mon/runtime";
 import { outgoingLabels, relabeled } from "../outgoing-labels.ts";
 import type { AlertSettings } from "../prometheus-settings.ts";

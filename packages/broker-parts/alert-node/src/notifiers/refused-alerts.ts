@@ -1,6 +1,5 @@
 import type { Alert } from "@mon/alerts";
-import { RefusalError } from "@mon/alerts/internal/receivers";
-import { keyOf } from "@mon/alerts/internal/routing";
+import { keyOf, RefusalError } from "@mon/alerts/internal";
 
 /** The result of one request. `refused` blames its content, and `failed` anything else, such as the connection. */
 export type SendOutcome = "accepted" | "refused" | "failed";

@@ -1,8 +1,7 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
-import type { Mail, MailResult, SmtpServer } from "@mon/alerts/internal/receivers";
-import { tlsOptionsOf } from "@mon/http-client";
-import { dial, handshakeOptions } from "@mon/http-client/internal";
+import type { Mail, MailResult, SmtpServer } from "@mon/alerts/internal";
+import { dial, handshakeOptions, tlsOptionsOf } from "@mon/http-client/internal";
 
 const connectTimeoutMs = 15_000;
 

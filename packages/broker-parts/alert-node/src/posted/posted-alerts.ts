@@ -7,10 +7,10 @@ import {
   postedLimits,
   type Relabel,
   withPostedAlerts,
-} from "@mon/alerts/internal/routing";
-import type { Clock } from "@mon/base";
-import type { SharedPostedAlert } from "@mon/proto";
-import { callPeers, otherMembers } from "@mon/rpc/internal";
+} from "@mon/alerts/internal";
+import type { Clock } from "@mon/base/internal";
+import type { SharedPostedAlert } from "@mon/proto/internal";
+import { callPeers, otherMembers } from "@mon/rpc";
 import { type AlertCluster, alertPeers } from "../alert-cluster.ts";
 import type { DeliveryProblem } from "../notifiers/delivery-log.ts";
 import { postedAlertMessage, postedAlertsFrom } from "./posted-messages.ts";

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import type { PostedAlert } from "@mon/alerts/internal/routing";
+import type { PostedAlert } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
-import { type SharedPostedAlert, SharedPostedAlertSchema } from "@mon/proto";
+import { type SharedPostedAlert, SharedPostedAlertSchema } from "@mon/proto/internal";
 
 /** A posted alert as JSON can represent it. */
 interface PlainPostedAlert extends Omit<PostedAlert, "annotations" | "labels"> {

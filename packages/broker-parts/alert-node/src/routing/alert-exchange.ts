@@ -9,14 +9,14 @@ import type {
   PostedAlert,
   PostedTable,
   Sender,
-} from "@mon/alerts/internal/routing";
+} from "@mon/alerts/internal";
 import {
   type AlertCursor,
   type AlertSenderStatus,
   type SyncAlertsResponse,
   SyncAlertsResponseSchema,
-} from "@mon/proto";
-import { callPeers } from "@mon/rpc/internal";
+} from "@mon/proto/internal";
+import { callPeers } from "@mon/rpc";
 import { Recurring } from "@mon/runtime";
 import { type AlertCluster, type AlertPeer, alertPeers } from "../alert-cluster.ts";
 import type { EvaluationCoordinator } from "../evaluation/coordinator.ts";

@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 
 /** The limit of each step. It is longer than the interval at which brokers pull. */
 const stepMsMax = 1_500;

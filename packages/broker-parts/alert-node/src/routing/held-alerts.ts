@@ -1,4 +1,4 @@
-import type { NotificationLog, OutgoingAlert } from "@mon/alerts/internal/routing";
+import type { NotificationLog, OutgoingAlert } from "@mon/alerts/internal";
 
 /**
  * Marks the held alerts that must not be sent. A resolved one may have fired again, and a firing one is outdated if another broker has

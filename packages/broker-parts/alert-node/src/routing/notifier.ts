@@ -5,8 +5,8 @@ import {
   type OutgoingAlert,
   type RoutedAlert,
   standbyMsOf,
-} from "@mon/alerts/internal/routing";
-import type { Clock } from "@mon/base";
+} from "@mon/alerts/internal";
+import type { Clock } from "@mon/base/internal";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { Logger } from "@mon/runtime";
 import type { AlertCluster } from "../alert-cluster.ts";

@@ -1,12 +1,11 @@
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import type { Integration } from "@mon/alerts/internal/receivers";
-import { publicConfigText, type RoutingOptions, readAlertmanagerConfig } from "@mon/alerts/internal/routing";
-import type { Clock } from "@mon/base";
+import type { Integration } from "@mon/alerts/internal";
+import { publicConfigText, type RoutingOptions, readAlertmanagerConfig } from "@mon/alerts/internal";
+import type { Clock } from "@mon/base/internal";
 import type { AlertsConfig } from "@mon/config";
-import { ConfigSection } from "@mon/config-file/internal";
-import { textOf } from "@mon/config-file/text";
+import { ConfigSection, textOf } from "@mon/config-file/internal";
 import { type Logger, Recurring } from "@mon/runtime";
 import { loadReceivers } from "../notifiers/integrations.ts";
 import { filesOfPattern } from "../rule-files.ts";

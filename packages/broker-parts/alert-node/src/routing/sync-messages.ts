@@ -1,15 +1,14 @@
 import { create } from "@bufbuild/protobuf";
 import type { Alert } from "@mon/alerts";
-import type { LogEntry, OutgoingAlert } from "@mon/alerts/internal/routing";
+import type { LogEntry, OutgoingAlert } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
+import { type Alert as AlertMessage, AlertState } from "@mon/proto";
 import {
-  type Alert as AlertMessage,
-  AlertState,
   type NotificationLogEntry,
   NotificationLogEntrySchema,
   type SharedAlert,
   SharedAlertSchema,
-} from "@mon/proto";
+} from "@mon/proto/internal";
 import { alertMessage } from "../rule-group-message.ts";
 
 const entryStates = ["firing", "assumed", "resolved"] as const;

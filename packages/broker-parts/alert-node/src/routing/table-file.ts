@@ -1,6 +1,5 @@
-import type { NotificationLog, PostedTable } from "@mon/alerts/internal/routing";
-import { type Logger, Recurring } from "@mon/runtime";
-import { JsonFile } from "@mon/runtime/internal";
+import type { NotificationLog, PostedTable } from "@mon/alerts/internal";
+import { JsonFile, type Logger, Recurring } from "@mon/runtime";
 import { plainPostedAlert, postedAlertsFrom } from "../posted/posted-messages.ts";
 import { entriesFrom } from "./sync-messages.ts";
 

@@ -1,20 +1,21 @@
 import { create } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
-import { queryVector } from "@mon/alerts";
+import type { LogEntry } from "@mon/alerts/internal";
 import {
   type AcknowledgementChange,
   type AlertsChange,
   AlertsFsm,
   encodeAlertsCommand,
-} from "@mon/alerts/agreed";
-import type { LogEntry } from "@mon/alerts/internal/routing";
-import type { Clock } from "@mon/base";
-import { SyncAlertsRequestSchema } from "@mon/proto";
-import type { SharedLog } from "@mon/shared-state/internal";
+  queryVector,
+} from "@mon/alerts/internal";
+import type { Clock } from "@mon/base/internal";
+import { SyncAlertsRequestSchema } from "@mon/proto/internal";
+import type { SharedLog } from "@mon/shared-state";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import { vi } from "vitest";
-import { type AlertCluster, AlertNode, type AlertNodeDeps } from "../../src/index.ts";
+import type { AlertCluster } from "../../src/alert-cluster.ts";
+import { AlertNode, type AlertNodeDeps } from "../../src/alert-node.ts";
 import { Notifier } from "../../src/routing/notifier.ts";
 import { quietBroker } from "../support/quiet-broker.ts";
 import { configOf, storeReports } from "../support/test-node.ts";

@@ -1,4 +1,4 @@
-import { fingerprintOf } from "@mon/alerts";
+import { fingerprintOf } from "@mon/alerts/internal";
 import { Labels } from "@mon/promql";
 import { vi } from "vitest";
 import { startMs } from "../support/start-time.ts";

@@ -1,5 +1,5 @@
 import type { Alert } from "@mon/alerts";
-import { type Integration, readReceivers } from "@mon/alerts/internal/receivers";
+import { type Integration, readReceivers } from "@mon/alerts/internal";
 import { ConfigSection } from "@mon/config-file/internal";
 import { VirtualClock } from "../../../../../tools/harness/virtual-clock.ts";
 import { loadReceivers } from "../../src/notifiers/integrations.ts";

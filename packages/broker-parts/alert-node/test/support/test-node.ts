@@ -9,13 +9,13 @@ import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import type { Outcome, PlainLabel, PlainReport } from "@mon/intake";
 import { Labels } from "@mon/promql";
 import { AlertService, type RuleGroup } from "@mon/proto";
-import { LocalLog } from "@mon/shared-state/internal";
-import { noInstance } from "@mon/store";
+import { LocalLog } from "@mon/shared-state";
+import { noInstance } from "@mon/store/internal";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import { expect, vi } from "vitest";
 import { VirtualClock } from "../../../../../tools/harness/virtual-clock.ts";
-import { AlertNode, type AlertNodeDeps } from "../../src/index.ts";
+import { AlertNode, type AlertNodeDeps } from "../../src/alert-node.ts";
 import { quietBroker } from "./quiet-broker.ts";
 import { startMs } from "./start-time.ts";
 

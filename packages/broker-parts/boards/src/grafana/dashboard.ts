@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { boardLimits } from "../board.ts";
 import { type BoardLayout, type BoardVariable, layoutLimits, panelsOf } from "../layout.ts";
 import { parseLayout } from "../layout-schema.ts";

@@ -1,5 +1,6 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import type { EnrollPeerService, EnrollService } from "@mon/proto";
+import type { EnrollService } from "@mon/proto";
+import type { EnrollPeerService } from "@mon/proto/internal";
 import { connectionKey } from "@mon/rpc";
 import type { PeerGate } from "../peers/peer-gate.ts";
 import type { Enrolment } from "./enrolment.ts";

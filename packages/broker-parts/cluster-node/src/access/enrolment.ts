@@ -1,5 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { type Authority, provesPossession } from "@mon/certificates";
 import {
   type ClusterState,
@@ -10,10 +10,11 @@ import {
   removalOf,
   uriOf,
 } from "@mon/cluster";
-import { EnrollPeerService, type EnrollRequest, type EnrollResponse } from "@mon/proto";
+import type { EnrollRequest, EnrollResponse } from "@mon/proto";
+import { EnrollPeerService } from "@mon/proto/internal";
 import type { AuditLog } from "@mon/rpc";
-import { callPeers, peersOf } from "@mon/rpc/internal";
-import { answered } from "@mon/shared-state/internal";
+import { callPeers, peersOf } from "@mon/rpc";
+import { answered } from "@mon/shared-state";
 import type { ClusterMember } from "../cluster-member.ts";
 import { memberOf } from "../members/cluster-service.ts";
 

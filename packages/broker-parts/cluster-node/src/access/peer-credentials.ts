@@ -1,16 +1,17 @@
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import type { OutgoingHttpHeaders } from "node:http2";
-import { parseHostAndPort } from "@mon/base/address";
+import { parseHostAndPort } from "@mon/base/internal";
 import {
   agreedCommandVersion,
   type ClusterCommand,
   type ClusterState,
   findToken,
+  isPeerSecretShared,
   readToken,
+  safeDefaultsSince,
 } from "@mon/cluster";
-import { isPeerSecretShared, safeDefaultsSince } from "@mon/cluster/internal";
 import { type BrokerConfig, isGuarded, isLoopback } from "@mon/config";
-import type { JoinRequest, JoinResponse } from "@mon/proto";
+import type { JoinRequest, JoinResponse } from "@mon/proto/internal";
 import type { Logger } from "@mon/runtime";
 import type { IdentityFile } from "../joining/identity-file.ts";
 import { readPeerSecret, writePeerSecret } from "./peer-secret-file.ts";

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { makeDirectory } from "@mon/base/internal";
+import { makeDirectory } from "@mon/base/node";
 import { writeDurably } from "@mon/runtime";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 

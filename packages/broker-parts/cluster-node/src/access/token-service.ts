@@ -13,7 +13,7 @@ import {
 import type { BrokerConfig } from "@mon/config";
 import { AccessRole, type AdminService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
-import { answered, type OpenPart, type TokenCommand } from "@mon/shared-state/internal";
+import { answered, type OpenPart, type TokenCommand } from "@mon/shared-state";
 import type { ClusterMember } from "../cluster-member.ts";
 import { memberOf } from "../members/cluster-service.ts";
 import type { Enrolment } from "./enrolment.ts";

@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { systemClock } from "@mon/base/node";
 import {
   assertAgreedVersion,
@@ -7,14 +7,14 @@ import {
   ClusterRefusal,
   type ClusterState,
   encodeCommand,
+  oldestCommandVersion,
   type RefusalCode,
 } from "@mon/cluster";
-import { oldestCommandVersion } from "@mon/cluster/internal";
 import { type CallOptions, type FSM, RaftError, RaftNode, RaftSupervisor, type Status } from "@mon/raft";
 import { ConnectTransport } from "@mon/raft-connect";
 import { LevelStorage } from "@mon/raft-level";
 import type { Logger } from "@mon/runtime";
-import type { AnyPart, PartOutcome, ReplicatedPart, SharedLog } from "@mon/shared-state/internal";
+import type { AnyPart, PartOutcome, ReplicatedPart, SharedLog } from "@mon/shared-state";
 import { type ClusterIdentity, raftDirectory } from "../joining/identity-file.ts";
 import type { CallHeaders } from "../peers/peer-session.ts";
 import { namesBroker, type PeerTls } from "../peers/peer-tls.ts";

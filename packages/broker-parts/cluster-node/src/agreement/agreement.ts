@@ -6,12 +6,7 @@ import {
   encodeState,
 } from "@mon/cluster";
 import { type Entry, type FSM, FsmParts, type FsmSnapshot } from "@mon/raft";
-import {
-  type AnyPart,
-  type PartOutcome,
-  type ReplicatedPart,
-  replicatedParts,
-} from "@mon/shared-state/internal";
+import { type AnyPart, type PartOutcome, type ReplicatedPart, replicatedParts } from "@mon/shared-state";
 
 /** Called with changes. Neither may throw. */
 export interface AgreementListeners {

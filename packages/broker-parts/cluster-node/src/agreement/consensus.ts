@@ -1,6 +1,6 @@
 import { assertAgreed, type ClusterCommand, ClusterRefusal, type ClusterState } from "@mon/cluster";
 import type { CallOptions, FSM, Status } from "@mon/raft";
-import type { PartOutcome, ReplicatedPart, SharedLog } from "@mon/shared-state/internal";
+import type { PartOutcome, ReplicatedPart, SharedLog } from "@mon/shared-state";
 import type { IdentityFile } from "../joining/identity-file.ts";
 import type { AgreedLog, AgreedPart } from "./agreed-log.ts";
 

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { ChangeLog } from "@mon/store";
+import { ChangeLog } from "@mon/store/internal";
 
 /** A position in a member's change log. */
 export interface ChangeMark {

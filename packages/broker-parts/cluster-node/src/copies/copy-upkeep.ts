@@ -1,10 +1,14 @@
 import { setImmediate as nextTurn, setTimeout as rest } from "node:timers/promises";
-import { TokenBucket } from "@mon/base";
+import { TokenBucket } from "@mon/base/internal";
 import { steadyClock } from "@mon/base/node";
 import {
+  type ClusterLosses,
   Copier,
+  cursorAt,
+  type ForeignPartitions,
   HandOver,
   type HandOverProgress,
+  LossAudit,
   PartitionHandoff,
   type PeersById,
   Repair,
@@ -13,7 +17,6 @@ import {
   ReplicationError,
   UnderReplicated,
 } from "@mon/replication";
-import { type ClusterLosses, cursorAt, type ForeignPartitions, LossAudit } from "@mon/replication/internal";
 import { type Logger, Recurring } from "@mon/runtime";
 import { blockMs, type Fragment, type Partition } from "@mon/store";
 import type { ClusterRings } from "./cluster-rings.ts";

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { ReadReplicasRequest, ReadReplicasResponseSchema } from "@mon/proto";
+import type { ReadReplicasRequest, ReadReplicasResponseSchema } from "@mon/proto/internal";
 import type { ReadPeer } from "@mon/replication";
 import { matchersOf } from "@mon/rpc";
 import { seriesMessage, statusMessage } from "./replica-messages.ts";

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { type Fragment, type ImportReceipt, type Partition, StoreError } from "@mon/store";
+import { type Fragment, type Partition, StoreError } from "@mon/store";
 import type { RestoreTarget } from "@mon/store/backup";
+import type { ImportReceipt } from "@mon/store/internal";
 import type { Replication } from "./replication.ts";
 
 /** Maximum attempts to send fragments, about a second apart, before a restore fails. This gives a ring change time to settle. */

@@ -2,9 +2,9 @@
  * Encodes and decodes `ReplicaPackedHosts`, a compact form of hosts' series. A Protobuf message for each label would cost more
  * than reading the series from the store.
  */
-import type { ReplicaPackedHosts } from "@mon/proto";
+import type { ReplicaPackedHosts } from "@mon/proto/internal";
 import type { Label, Series, SeriesRun } from "@mon/store";
-import { ByteReader, ByteWriter } from "@mon/store/driver";
+import { ByteReader, ByteWriter } from "@mon/store/internal";
 
 export type PackedHosts = Pick<ReplicaPackedHosts, "texts" | "index" | "numbers">;
 

@@ -1,5 +1,5 @@
 import type { Repair } from "@mon/replication";
-import { Absence, type ClusterLosses, type LossAudit } from "@mon/replication/internal";
+import { Absence, type ClusterLosses, type LossAudit } from "@mon/replication";
 import { type Logger, Recurring } from "@mon/runtime";
 import type { ClusterRings } from "./cluster-rings.ts";
 import { readPresence, writePresence } from "./presence-file.ts";

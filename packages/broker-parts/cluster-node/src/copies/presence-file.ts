@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import type { PresenceRecord } from "@mon/replication/internal";
+import type { PresenceRecord } from "@mon/replication";
 import { writeDurably } from "@mon/runtime";
 
 const name = "presence.json";

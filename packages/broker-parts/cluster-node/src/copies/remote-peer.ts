@@ -6,12 +6,14 @@ import {
   ReplicaReceiptSchema,
   ReplicaService,
   ReplicaStatusSchema,
-} from "@mon/proto";
+} from "@mon/proto/internal";
 import type {
   CataloguePeer,
   GiveRequest,
   HeldPartition,
   HostPage,
+  HourChecksum,
+  HourChecksumsRequest,
   OfEpoch,
   PartitionsRequest,
   PartsRequest,
@@ -24,7 +26,6 @@ import type {
   Receipt,
   WriteRequest,
 } from "@mon/replication";
-import type { HourChecksum, HourChecksumsRequest } from "@mon/replication/internal";
 import { matcherMessages } from "@mon/rpc";
 import type { HostLatest, HostSeries, TimeRange, WriteFate } from "@mon/store";
 import { refusalOf } from "../peers/flush-stream.ts";

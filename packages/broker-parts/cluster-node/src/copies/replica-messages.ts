@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { decodeState, emptyClusterState, encodeState } from "@mon/cluster";
+import type { CopyProgressSchema } from "@mon/proto";
 import type {
-  CopyProgressSchema,
   ReplicaColumn,
   ReplicaHostLatestSchema,
   ReplicaPartition,
@@ -10,10 +10,10 @@ import type {
   ReplicaPieceSchema,
   ReplicaStatus,
   ReplicaStatusSchema,
-} from "@mon/proto";
+} from "@mon/proto/internal";
 import type { ContentId, HandOverProgress, HeldPartition, PeerReply, Rings } from "@mon/replication";
-import type { HostLatest, Label, LatestSample, Partition, Series } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import type { HostLatest, Label, Partition, Series } from "@mon/store";
+import type { LatestSample, Piece } from "@mon/store/internal";
 
 /** Converts the status of a reply to its wire form. */
 export function statusMessage(reply: PeerReply<unknown>): MessageInitShape<typeof ReplicaStatusSchema> {

@@ -8,13 +8,11 @@ import type {
   ReplicaService,
   WriteReplicasRequest,
   WriteReplicasResponseSchema,
-} from "@mon/proto";
-import type { CatalogueServer, PartsRequest, Receipt, ReplicaServer } from "@mon/replication";
-import type { CopyShares } from "@mon/replication/internal";
+} from "@mon/proto/internal";
+import type { CatalogueServer, CopyShares, PartsRequest, Receipt, ReplicaServer } from "@mon/replication";
 import { matchersOf } from "@mon/rpc";
-import type { CompleteStore, Fragment } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
-import type { DictionaryStore } from "@mon/store/internal";
+import type { Fragment } from "@mon/store";
+import type { CompleteStore, DictionaryStore, Piece } from "@mon/store/internal";
 import { conflictCheckOf, fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
 import { ReceivedSlots } from "../peers/received-slots.ts";
 import { callerIdOf, createWatchService, type WatchedDeps } from "../watches/peer-watch.ts";

@@ -1,47 +1,38 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
-import { nextQueryTurn } from "@mon/base/internal";
-import { steadyClock } from "@mon/base/node";
+import { nextQueryTurn, steadyClock } from "@mon/base/node";
 import { type ClusterState, originOf } from "@mon/cluster";
 import { type ByteBudget, type IntakeRoutes, storedOf } from "@mon/intake";
-import { type CopyProgressSchema, ReplicaService } from "@mon/proto";
+import type { CopyProgressSchema } from "@mon/proto";
+import { ReplicaService } from "@mon/proto/internal";
 import type { OpenedShare, QuerySource, QueryView } from "@mon/query";
 import {
   CatalogueServer,
+  type ClusterLosses,
   Coordinator,
+  CopyShares,
   DeleteApplier,
   epochOf,
+  ForeignPartitions,
+  JoinedPlans,
   type LostData,
+  lostCopyIn,
   type MarkedStore,
+  missedHolders,
   type ReadPeer,
   ReplicaServer,
   type ReplicaStore,
   ReplicationError,
   type Rings,
+  skippedHolders,
   UnionCatalogue,
   UnionReader,
 } from "@mon/replication";
-import {
-  type ClusterLosses,
-  CopyShares,
-  ForeignPartitions,
-  JoinedPlans,
-  lostCopyIn,
-  missedHolders,
-  skippedHolders,
-} from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring } from "@mon/runtime";
-import {
-  blockMs,
-  type CompleteStore,
-  type Deletion,
-  type Fragment,
-  StoreError,
-  type WriteFate,
-} from "@mon/store";
-import type { HostShare } from "@mon/store/internal";
+import { blockMs, type Deletion, type Fragment, StoreError, type WriteFate } from "@mon/store";
+import type { CompleteStore, HostShare } from "@mon/store/internal";
 import { copyColumns, hasDictionaries, rowCountOf, slotsOf } from "@mon/store/internal";
 import type { ClusterMember } from "../cluster-member.ts";
 import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";

@@ -1,7 +1,7 @@
 /** The client and server sides of `ScanReplicas`. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Client } from "@connectrpc/connect";
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type {
   ReplicaBatchDigests,
   ReplicaReduction,
@@ -9,11 +9,10 @@ import type {
   ReplicaService,
   ScanReplicasRequest,
   ScanReplicasResponseSchema,
-} from "@mon/proto";
+} from "@mon/proto/internal";
 import type { PeerReply, PeerRuns, PeerScanRequest } from "@mon/replication";
 import { matcherMessages, matchersOf } from "@mon/rpc";
-import { type Reduction, reductionKinds, usefulReduction } from "@mon/store";
-import { Slabs } from "@mon/store/driver";
+import { type Reduction, reductionKinds, Slabs, usefulReduction } from "@mon/store/internal";
 import { HostPacker, type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import { replyOf, statusMessage } from "./replica-messages.ts";
 

@@ -1,8 +1,8 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { type OpenedShare, type QueryView, StoreSource } from "@mon/query";
-import { selectCompleted } from "@mon/replication/internal";
-import type { CompleteStore, SampleSelector } from "@mon/store";
-import type { ShareCopy } from "@mon/store/internal";
+import { selectCompleted } from "@mon/replication";
+import type { SampleSelector } from "@mon/store";
+import type { CompleteStore, ShareCopy } from "@mon/store/internal";
 
 /** Returns the view from which a broker evaluates its share of a query: its own store, completed from all copies where they differ. */
 export function shareView(

@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type ListStoreSizesResponseSchema, ReplicaService, type StoreSizeSchema } from "@mon/proto";
-import { callPeers, describePeerFailure, type PeerCluster, peersOf } from "@mon/rpc/internal";
+import type { ListStoreSizesResponseSchema, StoreSizeSchema } from "@mon/proto";
+import { ReplicaService } from "@mon/proto/internal";
+import { callPeers, describePeerFailure, type PeerCluster, peersOf } from "@mon/rpc";
 
 export type OwnStoreSize = () => Promise<MessageInitShape<typeof StoreSizeSchema>>;
 

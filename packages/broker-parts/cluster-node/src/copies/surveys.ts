@@ -2,9 +2,12 @@
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, Code, ConnectError } from "@connectrpc/connect";
-import type { ReplicaService, SurveyReplicasRequest, SurveyReplicasResponseSchema } from "@mon/proto";
-import type { PeerReply } from "@mon/replication";
-import type { Survey, SurveyRequest } from "@mon/replication/internal";
+import type {
+  ReplicaService,
+  SurveyReplicasRequest,
+  SurveyReplicasResponseSchema,
+} from "@mon/proto/internal";
+import type { PeerReply, Survey, SurveyRequest } from "@mon/replication";
 import { matcherMessages, matchersOf } from "@mon/rpc";
 import { replyOf, statusMessage } from "./replica-messages.ts";
 

@@ -1,21 +1,17 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { BaseView, type HostsPage, type QueryView } from "@mon/query";
-import type { UnionCatalogue, UnionReader } from "@mon/replication";
-import type { CopyShares } from "@mon/replication/internal";
+import type { CopyShares, UnionCatalogue, UnionReader } from "@mon/replication";
 import type {
-  ChangeLog,
   CompiledMatchers,
   HostEntry,
   HostLatest,
   HostRuns,
   HostSeries,
-  HostsRequest,
   MetricEntry,
   SampleSelector,
   SeriesSelector,
-  SeriesTarget,
 } from "@mon/store";
-import type { HostShare, RangeSelection } from "@mon/store/internal";
+import type { ChangeLog, HostShare, HostsRequest, RangeSelection, SeriesTarget } from "@mon/store/internal";
 
 /** What a view reads from. */
 export interface UnionViewDeps {

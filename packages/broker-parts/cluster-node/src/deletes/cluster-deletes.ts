@@ -3,7 +3,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { applyCommand, type ClusterCommand, encodeCommand } from "@mon/cluster";
 import { Topology } from "@mon/replication";
 import { type Logger, pause, Recurring } from "@mon/runtime";
-import { answered } from "@mon/shared-state/internal";
+import { answered } from "@mon/shared-state";
 import type { Deletion } from "@mon/store";
 import type { ClusterMember } from "../cluster-member.ts";
 

@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { MemberFacts } from "@mon/cluster";
-import type { JoinResponse } from "@mon/proto";
+import type { JoinResponse } from "@mon/proto/internal";
 import type { PeerCredentials } from "../access/peer-credentials.ts";
 import type { PeerClients } from "../peers/peer-clients.ts";
 import { refusalTrailer } from "../peers/refusal-trailer.ts";

@@ -1,7 +1,7 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { makeDirectory } from "@mon/base/internal";
+import { makeDirectory } from "@mon/base/node";
 import { type ClusterState, originOf } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import { writeDurably } from "@mon/runtime";

@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import { formatHostAndPort } from "@mon/base/address";
+import { formatHostAndPort } from "@mon/base/internal";
 import { announcedVersion, type MemberFacts } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 

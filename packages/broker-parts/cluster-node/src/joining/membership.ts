@@ -16,10 +16,10 @@ import {
   type StoreScope,
 } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import { defaults as ringDefaults } from "@mon/hashring";
+import { defaults as ringDefaults } from "@mon/hashring/internal";
 import { type CallOptions, RaftError } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
-import { adoptOwnFiles, LocalLog } from "@mon/shared-state/internal";
+import { adoptOwnFiles, LocalLog } from "@mon/shared-state";
 import type { AgreedLog } from "../agreement/agreed-log.ts";
 import { isRetryable, type VersionCheck } from "../members/version-check.ts";
 import { ClusterStartError, refusedStart } from "./cluster-start-error.ts";

@@ -1,6 +1,6 @@
 import { type ClusterState, type MemberFacts, softwareVersion } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import type { JoinResponse } from "@mon/proto";
+import type { JoinResponse } from "@mon/proto/internal";
 import type { PeerCredentials } from "../access/peer-credentials.ts";
 import type { PeerClients } from "../peers/peer-clients.ts";
 import { askToJoin } from "./ask-to-join.ts";

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { parseHostAndPort } from "@mon/base/address";
+import { parseHostAndPort } from "@mon/base/internal";
 import type { ListedPeer, PeerIdentity } from "@mon/cluster";
 import type { PeerClients } from "../peers/peer-clients.ts";
 import { failureOf } from "./ask-to-join.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { Backoff } from "@mon/base";
+import { Backoff } from "@mon/base/internal";
 import type { Logger } from "@mon/runtime";
 
 const backoffMsMin = 250;

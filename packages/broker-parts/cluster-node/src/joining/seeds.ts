@@ -1,6 +1,6 @@
 import { lookup, resolveSrv } from "node:dns/promises";
 import { isIP } from "node:net";
-import { formatHostAndPort, type HostAndPort, parseHostAndPort } from "@mon/base/address";
+import { formatHostAndPort, type HostAndPort, parseHostAndPort } from "@mon/base/internal";
 
 /** The peer port of a broker. */
 export type Seed = HostAndPort;

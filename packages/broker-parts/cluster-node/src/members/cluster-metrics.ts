@@ -1,7 +1,7 @@
 import { type CopyCount, countCopies, isLongSilence, type Member, type MemberState } from "@mon/cluster";
-import { isOver } from "@mon/hostmgr/scaling";
+import { isOver } from "@mon/hostmgr/internal";
 import { addCounter, addGauge, addGauges } from "@mon/runtime";
-import { scalingPart } from "@mon/shared-state/internal";
+import { scalingPart } from "@mon/shared-state";
 import { Gauge, type Registry } from "prom-client";
 import type { ClusterMember } from "../cluster-member.ts";
 import type { Replication } from "../copies/replication.ts";

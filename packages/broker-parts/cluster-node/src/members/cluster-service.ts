@@ -1,5 +1,6 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import {
+  assertKeepsCoverage,
   type ClusterCommand,
   type ClusterState,
   leaveCommands,
@@ -10,9 +11,8 @@ import {
   type MemberState as State,
   softwareVersion,
 } from "@mon/cluster";
-import { assertKeepsCoverage } from "@mon/cluster/internal";
 import { type AdminService, MemberState, PeerHealth } from "@mon/proto";
-import { answered } from "@mon/shared-state/internal";
+import { answered } from "@mon/shared-state";
 import type { ClusterMember } from "../cluster-member.ts";
 import { departureOf, reportedState } from "./departures.ts";
 

@@ -9,8 +9,8 @@ import {
   type MemberState,
   removalCommands,
 } from "@mon/cluster";
-import type { Status } from "@mon/raft";
-import { type ConfState, isMember, isVoter } from "@mon/raft/storage";
+import type { ConfState, Status } from "@mon/raft";
+import { isMember, isVoter } from "@mon/raft/internal";
 
 /** The broker that judges a departure. */
 interface Observer {

@@ -8,7 +8,8 @@ import {
   type PeerHealth,
   unclearedMembers,
 } from "@mon/cluster";
-import { type BrokerLoad, type CopyProgress, PeerService } from "@mon/proto";
+import type { BrokerLoad, CopyProgress } from "@mon/proto";
+import { PeerService } from "@mon/proto/internal";
 import type { PeerClients, PeerConnection } from "../peers/peer-clients.ts";
 import { MemberHealth, type MemberHealthDeps, type OwnMeters } from "./member-health.ts";
 import { type Contact, type KnownLeader, SplitWatch } from "./split-watch.ts";

@@ -1,4 +1,4 @@
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 
 /** Why a member that responds does not do its work. If several causes apply, the first is reported. */
 export const impairmentCauses = [

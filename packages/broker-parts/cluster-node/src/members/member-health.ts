@@ -1,5 +1,5 @@
 import { isLongSilence } from "@mon/cluster";
-import type { PingResponse } from "@mon/proto";
+import type { PingResponse } from "@mon/proto/internal";
 import { CallOutcomes } from "./call-outcomes.ts";
 import { type Impairment, Impairments, impairmentCauses, type Symptoms } from "./impairments.ts";
 import { type OwnResources, OwnSymptoms } from "./own-symptoms.ts";

@@ -7,7 +7,8 @@ import {
   planVoters,
   unclearedMembers,
 } from "@mon/cluster";
-import { type CallOptions, RaftError, type RaftNode, type Status, sameConf } from "@mon/raft";
+import { type CallOptions, RaftError, type RaftNode, type Status } from "@mon/raft";
+import { sameConf } from "@mon/raft/internal";
 import type { Logger } from "@mon/runtime";
 import type { Heartbeats } from "./heartbeats.ts";
 

@@ -6,9 +6,11 @@ import {
   isCompatible,
   type Member,
   type MemberFacts,
+  nextAssumedUpgrade,
+  outdatedMembers,
   softwareVersion,
+  versionMismatch,
 } from "@mon/cluster";
-import { nextAssumedUpgrade, outdatedMembers, versionMismatch } from "@mon/cluster/internal";
 import { type CallOptions, RaftError } from "@mon/raft";
 import type { Consensus } from "../agreement/consensus.ts";
 import type { PeerClients } from "../peers/peer-clients.ts";

@@ -8,7 +8,7 @@ import type {
   ForwardResponseSchema,
   WriteReplicasRequest,
   WriteReplicasResponseSchema,
-} from "@mon/proto";
+} from "@mon/proto/internal";
 import { FlushQueue } from "./flush-queue.ts";
 
 /** The handlers of the service. Each throws a `ConnectError` with RESOURCE_EXHAUSTED if its memory budget is full. */

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, Code, ConnectError } from "@connectrpc/connect";
-import type { CarryRequestSchema, CarryResponse, FlushService } from "@mon/proto";
+import type { CarryRequestSchema, CarryResponse, FlushService } from "@mon/proto/internal";
 import { FlushQueue } from "./flush-queue.ts";
 import { SentSlots } from "./sent-slots.ts";
 

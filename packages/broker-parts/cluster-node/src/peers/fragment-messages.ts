@@ -1,12 +1,12 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Durability } from "@mon/proto";
 import {
   ConflictCheck,
-  Durability,
   type ForwardedFate,
   type ForwardedFateSchema,
   type ForwardedFragment,
   type ForwardedFragmentSchema,
-} from "@mon/proto";
+} from "@mon/proto/internal";
 import { durabilityMessage } from "@mon/rpc";
 import type { Fragment, Durability as StoreDurability, WriteFate } from "@mon/store";
 import { payloadBytesOf } from "@mon/store/internal";

@@ -1,7 +1,7 @@
 import type { DescService } from "@bufbuild/protobuf";
 import { type Client, createClient, type Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { FlushService, PeerService } from "@mon/proto";
+import { FlushService, PeerService } from "@mon/proto/internal";
 import { peerMessageBytesMax } from "@mon/rpc";
 import { FlushStream } from "./flush-stream.ts";
 import { type CallHeaders, PeerSession } from "./peer-session.ts";

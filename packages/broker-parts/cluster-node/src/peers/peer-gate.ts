@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
 import { type ClusterState, certifiedNameOf } from "@mon/cluster";
-import type { JoinRequest } from "@mon/proto";
+import type { JoinRequest } from "@mon/proto/internal";
 import type { AuditLog } from "@mon/rpc";
 import { type PeerCredentials, peerSecretHeader } from "../access/peer-credentials.ts";
 import { addressKey, certificateKey } from "./call-context.ts";

@@ -1,5 +1,5 @@
 import type { ConnectRouter } from "@connectrpc/connect";
-import { FlushService, PeerService } from "@mon/proto";
+import { FlushService, PeerService } from "@mon/proto/internal";
 import { peerMessageBytesMax } from "@mon/rpc";
 import { storeCopies } from "../copies/replica-service.ts";
 import { takeForwarded } from "../shared-store/forwarding.ts";

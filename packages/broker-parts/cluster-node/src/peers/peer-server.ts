@@ -14,7 +14,8 @@ import { Code, ConnectError, type ConnectRouter, createConnectRouter } from "@co
 import type { UniversalHandler } from "@connectrpc/connect/protocol";
 import { compressionGzip } from "@connectrpc/connect-node";
 import { certifiedNameOf } from "@mon/cluster";
-import { defaults, peerContext, serverOptions } from "@mon/raft-connect";
+import { peerContext, serverOptions } from "@mon/raft-connect";
+import { defaults } from "@mon/raft-connect/internal";
 import {
   answerByConnect,
   checkedHandler,
@@ -31,7 +32,7 @@ import {
 } from "@mon/rpc";
 import { isPlainGrpc } from "@mon/rpc/grpc";
 import type { Logger } from "@mon/runtime";
-import { readOpenFilesLimit } from "@mon/runtime/internal";
+import { readOpenFilesLimit } from "@mon/runtime";
 import { peerSecretHeader } from "../access/peer-credentials.ts";
 import { addressKey, certificateKey } from "./call-context.ts";
 import type { PeerGate } from "./peer-gate.ts";

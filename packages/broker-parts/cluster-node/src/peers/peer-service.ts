@@ -1,7 +1,7 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { assertNotRemoved, ClusterRefusal, type ClusterState } from "@mon/cluster";
-import type { PeerService } from "@mon/proto";
+import type { PeerService } from "@mon/proto/internal";
 import type { PeerCredentials } from "../access/peer-credentials.ts";
 import type { ClusterIdentity } from "../joining/identity-file.ts";
 import type { FoundPeer } from "../joining/peer-survey.ts";

@@ -6,9 +6,8 @@ import type {
   SecureClientSessionOptions,
 } from "node:http2";
 import type { GrpcTransportOptions } from "@connectrpc/connect-node";
-import { connectHttp2, type Http2Connection } from "@mon/base/internal";
-import { systemClock } from "@mon/base/node";
-import { defaults, keepPinging } from "@mon/raft-connect";
+import { connectHttp2, type Http2Connection, systemClock } from "@mon/base/node";
+import { defaults, keepPinging } from "@mon/raft-connect/internal";
 
 /**
  * The flow-control windows. With HTTP/2's default of 64 KiB, each megabyte of a response takes 16 turns of both event loops, and

@@ -12,7 +12,7 @@ import {
   ReplicaService,
   RetentionPeerService,
   ScrapeGroupPeerService,
-} from "@mon/proto";
+} from "@mon/proto/internal";
 
 /**
  * Queries, writes and periodic exchanges call these methods all the time, and Connect takes longer to handle such a message than a member takes to

@@ -1,6 +1,5 @@
-import type { ForwardedFragment } from "@mon/proto";
-import type { SeriesDictionary } from "@mon/store/driver";
-import type { DictionaryStore, SlotFragment } from "@mon/store/internal";
+import type { ForwardedFragment } from "@mon/proto/internal";
+import type { DictionaryStore, SeriesDictionary, SlotFragment } from "@mon/store/internal";
 import { decodeSlotFragments, decodeSlotNumbers, type SlotMapping } from "./slot-messages.ts";
 
 /** Higher slots are not mapped, so their fragments keep their labels. This is above the most series that a host may have by default. */

@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { WriteReplicasRequestSchema, WriteReplicasResponse } from "@mon/proto";
+import type { WriteReplicasRequestSchema, WriteReplicasResponse } from "@mon/proto/internal";
 import type { Fragment, WriteFate } from "@mon/store";
-import type { SeriesDictionary } from "@mon/store/driver";
+import type { SeriesDictionary } from "@mon/store/internal";
 import { hasColumns, SlotFragment, SlotSet, slotsOf } from "@mon/store/internal";
 import { conflictCheckMessage, fatesFromMessages, fragmentMessage } from "./fragment-messages.ts";
 import { encodeSlotFragments, encodeSlotNumbers } from "./slot-messages.ts";

@@ -1,6 +1,6 @@
 /** The wire form of slots; see `WriteReplicasRequest.slot_fragments`. */
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { SampleSlots, SeriesDictionary } from "@mon/store/driver";
+import type { SampleSlots, SeriesDictionary } from "@mon/store/internal";
 import { allocateSlots, SlotFragment } from "@mon/store/internal";
 
 /** The size of a fragment without its host id and samples, and the size of a sample. */

@@ -1,12 +1,12 @@
 import { promisify } from "node:util";
 import { zstdCompress, zstdDecompressSync } from "node:zlib";
 import type { BackupMembership } from "@mon/backup-storage";
-import { ringIdOf } from "@mon/backup-storage/internal";
+import { ringIdOf } from "@mon/backup-storage";
 import type { ClusterState } from "@mon/cluster";
 import { encodeStateBackup } from "@mon/cluster";
 import { newestOf } from "@mon/config/versions";
 import { pause } from "@mon/runtime";
-import { configPart } from "@mon/shared-state/internal";
+import { configPart } from "@mon/shared-state";
 import type { Consensus } from "../agreement/consensus.ts";
 
 /** What a backup needs of a cluster member. */

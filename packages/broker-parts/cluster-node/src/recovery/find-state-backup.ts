@@ -11,7 +11,8 @@ import {
 } from "@mon/backup-storage";
 import { decodeStateBackup, originOf } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import { BackupError, type BackupHeader } from "@mon/store/backup";
+import { BackupError } from "@mon/store/backup";
+import type { BackupHeader } from "@mon/store/internal";
 import { stateFileOf } from "./cluster-backup.ts";
 
 /** A backup of a cluster's state. */

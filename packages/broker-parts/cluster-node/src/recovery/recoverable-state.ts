@@ -1,9 +1,12 @@
 import { decodeStateBackup } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { Settings } from "@mon/config/versions";
-import { type ConfState, decodeConfState, emptyConfState, type LogPosition, origin } from "@mon/raft";
+import type { ConfState } from "@mon/raft";
+import { decodeConfState } from "@mon/raft/core";
+import { emptyConfState, origin } from "@mon/raft/internal";
+import type { LogPosition } from "@mon/raft/storage";
 import type { LevelStorage } from "@mon/raft-level";
-import { configPart } from "@mon/shared-state/internal";
+import { configPart } from "@mon/shared-state";
 import { Agreement } from "../agreement/agreement.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 import { findStateBackup } from "./find-state-backup.ts";

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { parseHostAndPort } from "@mon/base/address";
+import { parseHostAndPort } from "@mon/base/internal";
 import { type Authority, createKeyPair } from "@mon/certificates";
 import { uriOf } from "@mon/cluster";
 import { assignmentsOf, type BrokerConfig, brokerSchema } from "@mon/config";

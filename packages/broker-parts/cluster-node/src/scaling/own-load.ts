@@ -5,12 +5,13 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { BrokerLoadSchema } from "@mon/proto";
 import {
   addGauge,
+  alignedInterval,
   memoryLimitBytes,
   privateMemoryBytes,
   type RollingLatency,
   RollingRate,
+  residentMemoryBytes,
 } from "@mon/runtime";
-import { alignedInterval, residentMemoryBytes } from "@mon/runtime/internal";
 import type { Registry } from "prom-client";
 
 /** The dependencies of {@link OwnLoad}. */

@@ -1,5 +1,6 @@
 import { ClusterRefusal, type ClusterState, type Member } from "@mon/cluster";
-import type { ScaledBroker, ScaledCluster, ScalingMembers } from "@mon/hostmgr/scaling";
+import type { ScaledBroker } from "@mon/hostmgr/internal";
+import type { ScaledCluster, ScalingMembers } from "@mon/hostmgr/scaling";
 import type { ClusterMember } from "../cluster-member.ts";
 import { departureOf } from "../members/departures.ts";
 

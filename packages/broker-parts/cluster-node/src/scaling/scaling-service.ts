@@ -1,20 +1,15 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
-import {
-  isOver,
-  type ScalingAction,
-  type ScalingCommand,
-  type ScalingDecision,
-  type ScalingFsm,
-} from "@mon/hostmgr/scaling";
+import { isOver, type ScalingAction } from "@mon/hostmgr/internal";
+import type { ScalingCommand, ScalingDecision, ScalingFsm } from "@mon/hostmgr/scaling";
 import {
   type ScalingActionSchema,
   type ScalingDecisionSchema,
   ScalingPause,
   type ScalingService,
 } from "@mon/proto";
-import { answered, scalingPart } from "@mon/shared-state/internal";
+import { answered, scalingPart } from "@mon/shared-state";
 import type { AgreedPart } from "../agreement/agreed-log.ts";
 import type { ClusterMember } from "../cluster-member.ts";
 import { memberOf } from "../members/cluster-service.ts";

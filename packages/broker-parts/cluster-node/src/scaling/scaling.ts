@@ -1,16 +1,16 @@
 import { hash } from "node:crypto";
 import { systemClock } from "@mon/base/node";
 import { type BrokerConfig, scalingOptionsOf } from "@mon/config";
+import { orphansOf } from "@mon/hostmgr/internal";
 import {
   type BrokerProvider,
   ClusterScaler,
-  orphansOf,
   type ScalingCommand,
   type ScalingFsm,
   type ScalingMembers,
 } from "@mon/hostmgr/scaling";
 import type { Logger } from "@mon/runtime";
-import { scalingPart } from "@mon/shared-state/internal";
+import { scalingPart } from "@mon/shared-state";
 import type { AgreedPart } from "../agreement/agreed-log.ts";
 import type { ClusterMember } from "../cluster-member.ts";
 import { scaledCluster, scaledMembers } from "./scaled-members.ts";

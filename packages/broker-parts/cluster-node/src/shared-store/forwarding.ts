@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
-import type { ForwardRequest, ForwardResponseSchema } from "@mon/proto";
+import type { ForwardRequest, ForwardResponseSchema } from "@mon/proto/internal";
 import type { Fragment, WriteFate } from "@mon/store";
 import { type FlushStream, refusalOf } from "../peers/flush-stream.ts";
 import {

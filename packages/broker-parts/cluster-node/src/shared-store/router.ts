@@ -2,7 +2,8 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { type ClusterState, type RingState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
 import type { IntakeRoutes } from "@mon/intake";
-import type { Appender, Fragment, Partition, WriteFate } from "@mon/store";
+import type { Fragment, Partition, WriteFate } from "@mon/store";
+import type { Appender } from "@mon/store/internal";
 import { rowCountOf } from "@mon/store/internal";
 import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
 

@@ -1,7 +1,6 @@
 import { type OpenedShare, type QuerySource, type QueryView, StoreSource } from "@mon/query";
-import { HostInstances } from "@mon/replication/internal";
-import type { CompleteStore } from "@mon/store";
-import type { HostShare, RangeSelection } from "@mon/store/internal";
+import { HostInstances } from "@mon/replication";
+import type { CompleteStore, HostShare, RangeSelection } from "@mon/store/internal";
 import type { Router } from "./router.ts";
 
 export interface SharedSourceDeps {

@@ -1,5 +1,5 @@
 import { type Client, Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import type { ReplicaCaller, ReplicaService } from "@mon/proto";
+import type { ReplicaCaller, ReplicaService } from "@mon/proto/internal";
 import { matcherMessages, matchersOf, type Sighting, type WatchHub } from "@mon/rpc";
 import type { Matcher } from "@mon/store";
 import type { PeerGate } from "../peers/peer-gate.ts";

@@ -1,5 +1,5 @@
 import type { ConnectRouter } from "@connectrpc/connect";
-import { ReplicaService } from "@mon/proto";
+import { ReplicaService } from "@mon/proto/internal";
 import type { WatchHub } from "@mon/rpc";
 import type { ClusterPeers } from "../peers/cluster-peers.ts";
 import type { PeerRoutes } from "../peers/member-services.ts";

@@ -1,4 +1,4 @@
-import { backoffMs } from "@mon/base";
+import { backoffMs } from "@mon/base/internal";
 
 /** Options of a {@link GuessLimiter}. */
 export interface GuessLimiterOptions {
@@ -15,7 +15,7 @@ export interface GuessLimiterOptions {
 }
 
 /** The defaults. */
-export const defaultGuessLimiterOptions: GuessLimiterOptions = Object.freeze({
+const defaultGuessLimiterOptions: GuessLimiterOptions = Object.freeze({
   failuresMax: 5,
   windowMs: 60_000,
   delayMs: 1_000,

@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 
 /** Characters of a pattern: those of host ids, and the star. */
 const patternForm = /^[A-Za-z0-9._*-]{1,128}$/;

@@ -1,5 +1,5 @@
 import { hash, timingSafeEqual } from "node:crypto";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import { assertHostPattern } from "./host-pattern.ts";
 import type { GrantedRole, Role } from "./role.ts";
 

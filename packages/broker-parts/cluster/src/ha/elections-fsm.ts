@@ -1,7 +1,6 @@
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
-import { asNewerVersion } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { asNewerVersion, InvalidInputError } from "@mon/base/internal";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { z } from "zod";
 import { type Claim, electionLimits, evictGroup, type Term, withClaim } from "./terms.ts";

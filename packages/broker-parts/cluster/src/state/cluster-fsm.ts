@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { asNewerVersion } from "@mon/base";
+import { asNewerVersion } from "@mon/base/internal";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { applyCommand } from "./apply-command.ts";
 import { type ClusterState, decodeState, emptyClusterState, encodeState } from "./cluster-state.ts";

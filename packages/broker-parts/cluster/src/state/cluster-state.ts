@@ -1,4 +1,4 @@
-import { asNewerVersion } from "@mon/base";
+import { asNewerVersion } from "@mon/base/internal";
 import type { RingParameters } from "@mon/hashring";
 import { agreedCommandVersion, commandVersion } from "./command-version.ts";
 import type { Member } from "./member.ts";

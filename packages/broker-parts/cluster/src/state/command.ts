@@ -1,4 +1,4 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { InvalidInputError } from "@mon/base/internal";
 import type { RingParameters } from "@mon/hashring";
 import * as z from "zod";
 import type {

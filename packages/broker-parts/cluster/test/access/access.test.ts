@@ -1,21 +1,14 @@
 import * as proto from "@mon/proto";
 import * as grpc from "@mon/proto/grpc";
-import * as otlp from "@mon/proto/otlp";
+import * as internal from "@mon/proto/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import {
-  Access,
-  audiences,
-  certifiedNameOf,
-  createToken,
-  fitsPattern,
-  GuessLimiter,
-  hostRefusal,
-  type Role,
-  type SecretRecord,
-  type TokenGrant,
-  uriOf,
-} from "../../src/index.ts";
+import { Access, hostRefusal } from "../../src/access/access.ts";
+import { certifiedNameOf, uriOf } from "../../src/access/certified-name.ts";
+import { GuessLimiter } from "../../src/access/guess-limiter.ts";
+import { fitsPattern } from "../../src/access/host-pattern.ts";
+import { audiences, type Role } from "../../src/access/role.ts";
+import { createToken, type SecretRecord, type TokenGrant } from "../../src/access/token.ts";
 
 const roles: readonly Role[] = ["agent", "reader", "admin", "metrics", "peer"];
 
@@ -26,7 +19,7 @@ interface ServiceLike {
 }
 
 /** Every method that is in the wire contract. */
-const methods = [proto, grpc, otlp]
+const methods = [proto, grpc, internal]
   .flatMap((contract): unknown[] => Object.values(contract))
   .filter((value): value is ServiceLike => (value as { kind?: string }).kind === "service")
   .flatMap(({ typeName, methods: own }) => own.map(({ name }) => `${typeName}/${name}`));

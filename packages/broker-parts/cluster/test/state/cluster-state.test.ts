@@ -1,13 +1,10 @@
 import type { Entry } from "@mon/raft";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import {
-  type ClusterCommand,
-  ClusterFsm,
-  type ClusterState,
-  encodeCommand,
-  type MemberFacts,
-} from "../../src/index.ts";
+import { ClusterFsm } from "../../src/state/cluster-fsm.ts";
+import type { ClusterState } from "../../src/state/cluster-state.ts";
+import { type ClusterCommand, encodeCommand } from "../../src/state/command.ts";
+import type { MemberFacts } from "../../src/state/member.ts";
 
 const parameters = {
   vnodes: 150,

@@ -1,18 +1,16 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { nextMembershipChange } from "../../src/next-membership-change.ts";
+import { applyCommand, assertAgreed } from "../../src/state/apply-command.ts";
 import {
-  announcedVersion,
-  applyCommand,
-  assertAgreed,
-  type ClusterCommand,
-  ClusterRefusal,
   type ClusterState,
   decodeState,
   emptyClusterState,
-  encodeCommand,
   encodeState,
-  nextMembershipChange,
-} from "../../src/index.ts";
+} from "../../src/state/cluster-state.ts";
+import { type ClusterCommand, encodeCommand } from "../../src/state/command.ts";
+import { ClusterRefusal } from "../../src/state/refusal.ts";
+import { announcedVersion } from "../../src/state/version.ts";
 
 const today = announcedVersion("0.1.0", 2);
 

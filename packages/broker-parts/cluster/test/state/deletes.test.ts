@@ -1,15 +1,14 @@
 import { expect, it } from "vitest";
+import { applyCommand } from "../../src/state/apply-command.ts";
 import {
-  announcedVersion,
-  applyCommand,
-  type ClusterCommand,
   type ClusterState,
   decodeState,
   emptyClusterState,
-  encodeCommand,
   encodeState,
-} from "../../src/index.ts";
+} from "../../src/state/cluster-state.ts";
+import { type ClusterCommand, encodeCommand } from "../../src/state/command.ts";
 import { deletesMax } from "../../src/state/deletes.ts";
+import { announcedVersion } from "../../src/state/version.ts";
 
 const today = announcedVersion("0.3.0", 7);
 const parameters = {

@@ -1,12 +1,8 @@
 import { expect, it } from "vitest";
-import {
-  applyCommand,
-  type ClusterCommand,
-  type ClusterState,
-  emptyClusterState,
-  originOf,
-  recoveredState,
-} from "../../src/index.ts";
+import { applyCommand } from "../../src/state/apply-command.ts";
+import { type ClusterState, emptyClusterState, originOf } from "../../src/state/cluster-state.ts";
+import type { ClusterCommand } from "../../src/state/command.ts";
+import { recoveredState } from "../../src/state/recovery.ts";
 
 const parameters = {
   vnodes: 150,

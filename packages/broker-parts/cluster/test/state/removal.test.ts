@@ -1,16 +1,16 @@
 import { describe, expect, it } from "vitest";
+import { nextMembershipChange } from "../../src/next-membership-change.ts";
+import { applyCommand } from "../../src/state/apply-command.ts";
 import {
-  announcedVersion,
-  applyCommand,
-  type ClusterCommand,
   type ClusterState,
   decodeState,
   emptyClusterState,
   encodeState,
-  type MemberFacts,
-  nextMembershipChange,
-  removedCertificate,
-} from "../../src/index.ts";
+} from "../../src/state/cluster-state.ts";
+import type { ClusterCommand } from "../../src/state/command.ts";
+import type { MemberFacts } from "../../src/state/member.ts";
+import { removedCertificate } from "../../src/state/removal.ts";
+import { announcedVersion } from "../../src/state/version.ts";
 
 const parameters = {
   vnodes: 10,

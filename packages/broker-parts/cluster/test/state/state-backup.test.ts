@@ -1,7 +1,9 @@
 import { randomBytes } from "node:crypto";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { createToken, decodeStateBackup, emptyClusterState, encodeStateBackup } from "../../src/index.ts";
+import { createToken } from "../../src/access/token.ts";
+import { emptyClusterState } from "../../src/state/cluster-state.ts";
+import { decodeStateBackup, encodeStateBackup } from "../../src/state/state-backup.ts";
 
 const { text, id, secretHash } = createToken("mon", randomBytes(40));
 const token = { secretHash, role: "admin", hostPattern: "*", createdAtMs: 5, note: "a\nb" } as const;

@@ -1,21 +1,17 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { nextMembershipChange } from "../../src/next-membership-change.ts";
+import { applyCommand, assertAgreed } from "../../src/state/apply-command.ts";
+import { ClusterFsm } from "../../src/state/cluster-fsm.ts";
 import {
-  agreedCommandVersion,
-  announcedVersion,
-  applyCommand,
-  assertAgreed,
-  type ClusterCommand,
-  ClusterFsm,
   type ClusterState,
   decodeState,
   emptyClusterState,
-  encodeCommand,
   encodeState,
-  nextMembershipChange,
-  softwareVersion,
-} from "../../src/index.ts";
-import { safeDefaultsSince } from "../../src/internal.ts";
+} from "../../src/state/cluster-state.ts";
+import { type ClusterCommand, encodeCommand } from "../../src/state/command.ts";
+import { agreedCommandVersion, safeDefaultsSince } from "../../src/state/command-version.ts";
+import { announcedVersion, softwareVersion } from "../../src/state/version.ts";
 
 const released = "0.1.0";
 const today = announcedVersion("0.1.0", 2);

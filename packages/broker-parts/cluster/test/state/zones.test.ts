@@ -1,17 +1,16 @@
 import { describe, expect, it } from "vitest";
+import { nextMembershipChange } from "../../src/next-membership-change.ts";
+import { applyCommand } from "../../src/state/apply-command.ts";
 import {
-  announcedVersion,
-  applyCommand,
-  type ClusterCommand,
   type ClusterState,
   decodeState,
   emptyClusterState,
-  encodeCommand,
   encodeState,
-  nextMembershipChange,
-} from "../../src/index.ts";
-import { assertKeepsCoverage, safeDefaultsSince } from "../../src/internal.ts";
-import { decodeCommand } from "../../src/state/command.ts";
+} from "../../src/state/cluster-state.ts";
+import { type ClusterCommand, decodeCommand, encodeCommand } from "../../src/state/command.ts";
+import { safeDefaultsSince } from "../../src/state/command-version.ts";
+import { assertKeepsCoverage } from "../../src/state/ring-change.ts";
+import { announcedVersion } from "../../src/state/version.ts";
 
 type Untimed<Command> = Command extends ClusterCommand ? Omit<Command, "atMs"> : never;
 

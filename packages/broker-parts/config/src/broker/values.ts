@@ -1,4 +1,4 @@
-import { parseHostAndPort } from "@mon/base/address";
+import { parseHostAndPort } from "@mon/base/internal";
 import * as z from "zod";
 import { isListenable } from "../loopback.ts";
 import { day, hour } from "../units.ts";

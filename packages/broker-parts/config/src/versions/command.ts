@@ -1,5 +1,4 @@
-import { asNewerVersion } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
+import { asNewerVersion, InvalidInputError } from "@mon/base/internal";
 import * as z from "zod";
 import { type VersionDraft, versionLimits } from "./version.ts";
 

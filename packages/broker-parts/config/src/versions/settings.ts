@@ -1,4 +1,4 @@
-import { ConfigError, redacted } from "@mon/config-file";
+import { ConfigError, redacted } from "@mon/config-file/internal";
 import { valueAt } from "../changes.ts";
 import { clusterPlace } from "../cluster-layer.ts";
 import { type ConfigFile, givenByFile } from "../file-layer.ts";

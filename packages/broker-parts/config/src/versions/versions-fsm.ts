@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { asNewerVersion } from "@mon/base";
+import { asNewerVersion } from "@mon/base/internal";
 import { decodeVersionsCommand } from "./command.ts";
 import { nextState, noVersions, type VersionsState } from "./versions-state.ts";
 

@@ -1,8 +1,16 @@
 import { randomUUID } from "node:crypto";
 import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
-import { ClaimPeerService, type ClaimSeriesRequest, type ClaimService, type SeriesClaim } from "@mon/proto";
-import { type Connection, connectionKey } from "@mon/rpc";
-import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
+import type { ClaimSeriesRequest, ClaimService, SeriesClaim } from "@mon/proto";
+import { ClaimPeerService } from "@mon/proto/internal";
+import {
+  type Connection,
+  callPeers,
+  connectionKey,
+  type MemberGate,
+  type PeerCluster,
+  peersOf,
+  servePeers,
+} from "@mon/rpc";
 import { Gauge, type Registry } from "prom-client";
 import type { GroupTable } from "../targets/group-table.ts";
 import type { Claim, Conflict } from "./claim-index.ts";

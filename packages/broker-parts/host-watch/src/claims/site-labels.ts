@@ -1,4 +1,4 @@
-import type { LabelPairs, OpenPart, OwnLabels, RecordLabels } from "@mon/shared-state/internal";
+import type { LabelPairs, OpenPart, OwnLabels, RecordLabels } from "@mon/shared-state";
 
 type Labels = Iterable<readonly [string, string]>;
 

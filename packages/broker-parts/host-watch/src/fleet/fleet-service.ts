@@ -1,5 +1,6 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { GuardAlarm, Host, Outage } from "@mon/hostmgr/hosts";
+import type { Host, Outage } from "@mon/hostmgr/hosts";
+import type { GuardAlarm } from "@mon/hostmgr/internal";
 import type { FleetService } from "@mon/proto";
 import type { QuerySource } from "@mon/query";
 import { alarmMessage, hostStates } from "../host-message.ts";

@@ -1,8 +1,8 @@
 import { create } from "@bufbuild/protobuf";
 import type { RejectionEntry, RejectionLog } from "@mon/intake";
 import { Reason, type RejectionGroup, RejectionGroupSchema } from "@mon/proto";
-import { callPeers, type Peers } from "@mon/rpc/internal";
-import { adviceFor } from "@mon/store/internal-rejections";
+import { callPeers, type Peers } from "@mon/rpc";
+import { adviceFor } from "@mon/store/internal";
 import type { HostPeerClient } from "../host-cluster.ts";
 
 /** Dependencies of {@link Rejections}. */

@@ -1,4 +1,5 @@
-import type { HostSource, HostState } from "@mon/hostmgr/hosts";
+import type { HostState } from "@mon/hostmgr/hosts";
+import type { HostSource } from "@mon/hostmgr/internal";
 import * as z from "zod";
 
 /** The states of hosts. */

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { JsonReader, MessageError } from "@mon/proto/check";
-import { mediaTypeOf, readBody } from "@mon/rpc";
-import { sendBody } from "@mon/rpc/internal";
+import { MessageError } from "@mon/proto/check";
+import { JsonReader } from "@mon/proto/internal";
+import { mediaTypeOf, readBody, sendBody } from "@mon/rpc";
 
 /** Maximum number of JSON values in a body. Valid requests have only a few. */
 const elementsMax = 65_536;

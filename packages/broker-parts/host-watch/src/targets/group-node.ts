@@ -1,7 +1,7 @@
 import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
-import { type GroupHeartbeat, ScrapeGroupPeerService, type ScrapeGroupService } from "@mon/proto";
-import { connectionKey } from "@mon/rpc";
-import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
+import type { GroupHeartbeat, ScrapeGroupService } from "@mon/proto";
+import { ScrapeGroupPeerService } from "@mon/proto/internal";
+import { callPeers, connectionKey, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc";
 import { Recurring } from "@mon/runtime";
 import { Gauge, type Registry } from "prom-client";
 import { GroupTable } from "./group-table.ts";

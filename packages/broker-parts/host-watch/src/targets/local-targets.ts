@@ -1,4 +1,4 @@
-import { isLocalAddress } from "@mon/base/address";
+import { isLocalAddress } from "@mon/base/internal";
 import type { ScrapeAgent, ScrapeTarget } from "@mon/proto";
 import { hostsText } from "./hosts-text.ts";
 

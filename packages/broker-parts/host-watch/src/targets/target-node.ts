@@ -1,15 +1,17 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
-import { type ScrapeAgent, TargetPeerService, type TargetService, TargetState } from "@mon/proto";
-import { connectionKey, type Routes } from "@mon/rpc";
+import { type ScrapeAgent, type TargetService, TargetState } from "@mon/proto";
+import { TargetPeerService } from "@mon/proto/internal";
 import {
   callPeers,
+  connectionKey,
   describePeerFailure,
   type MemberGate,
   type PeerCluster,
   peersOf,
+  type Routes,
   servePeers,
-} from "@mon/rpc/internal";
+} from "@mon/rpc";
 import { cutOffTexts, unscrapedTexts, withGroups } from "./group-listing.ts";
 import type { GroupTable } from "./group-table.ts";
 import { mixedTargetTexts } from "./local-targets.ts";

@@ -1,8 +1,8 @@
 import type { ServerResponse } from "node:http";
-import { formatDuration } from "@mon/base";
+import { formatDuration } from "@mon/base/internal";
 import { type ScrapeAgent, type ScrapeTarget, TargetState } from "@mon/proto";
 import type { Routes } from "@mon/rpc";
-import { sendBody } from "@mon/rpc/internal";
+import { sendBody } from "@mon/rpc";
 import type { TargetFilter } from "./target-table.ts";
 
 /** The agents of a cluster, and the reasons why the list is incomplete. */

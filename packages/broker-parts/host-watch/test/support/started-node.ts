@@ -1,14 +1,14 @@
 import { dirname, join } from "node:path";
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import { type Intake, RejectionLog } from "@mon/intake";
 import { StoreSource } from "@mon/query";
 import { createLogger } from "@mon/runtime";
-import { hostsPart, LocalLog } from "@mon/shared-state/internal";
+import { hostsPart, LocalLog } from "@mon/shared-state";
 import { MemoryStore } from "@mon/store";
 import { onTestFinished } from "vitest";
 import { TempDirectory } from "../../../../../tools/harness/temp-directory.ts";
-import { HostNode } from "../../src/index.ts";
+import { HostNode } from "../../src/host-node.ts";
 
 /** Follows vitest's fake timers. */
 const clock: Clock = {

@@ -1,4 +1,5 @@
-import { decodeSamples, type FragmentColumns } from "@mon/store";
+import { decodeSamples } from "@mon/store";
+import type { FragmentColumns } from "@mon/store/internal";
 import { withColumns } from "@mon/store/internal";
 import type { ReadBatch } from "../batch.ts";
 import { type IntakeRules, isInRange, RangeRules } from "../rules.ts";

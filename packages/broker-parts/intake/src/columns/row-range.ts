@@ -1,6 +1,5 @@
 import { blockMs, blockStart } from "@mon/store";
-import { copySample, fieldEnd, tag } from "@mon/store/driver";
-import { ascendingEnd, valueBytesMax, wordsOf } from "@mon/store/internal";
+import { ascendingEnd, copySample, fieldEnd, tag, valueBytesMax, wordsOf } from "@mon/store/internal";
 import type { SampleTable } from "./sample-table.ts";
 
 /** Consecutive rows of a table that become one fragment. */

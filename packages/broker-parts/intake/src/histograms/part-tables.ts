@@ -1,7 +1,6 @@
 import type { HistogramRun } from "@mon/promql/histograms";
-import { splitIntoParts } from "@mon/promql/internal-parts";
-import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
-import { checksumPart, partLabel } from "@mon/store/internal";
+import { splitIntoParts } from "@mon/promql/internal";
+import { checksumPart, fieldEnd, partLabel, tag, varintEnd } from "@mon/store/internal";
 import { asciiText } from "../characters.ts";
 import type { SampleTable } from "../columns/sample-table.ts";
 import { areSameTimestamps, tableSeriesBytesMax, timestampsKey } from "../columns/table-parts.ts";

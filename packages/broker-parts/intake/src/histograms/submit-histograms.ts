@@ -1,5 +1,5 @@
 import { type HistogramSample, histogramRuns } from "@mon/promql/histograms";
-import { fieldEnd, varintEnd } from "@mon/store/driver";
+import { fieldEnd, varintEnd } from "@mon/store/internal";
 import { quotable } from "../check-sample.ts";
 import type { SampleTable } from "../columns/sample-table.ts";
 import { partsOf } from "../columns/table-parts.ts";

@@ -1,5 +1,5 @@
-import { SeriesDictionary } from "@mon/store/driver";
 import type { DictionaryStore } from "@mon/store/internal";
+import { SeriesDictionary } from "@mon/store/internal";
 
 /** Returns this broker's store if it has dictionaries, and gets the samples of a host at a timestamp. */
 export type LocalStoreOf = (hostId: string, timestampMs: number) => DictionaryStore | undefined;

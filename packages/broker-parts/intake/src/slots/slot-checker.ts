@@ -1,11 +1,13 @@
 import {
+  allocateSlots,
+  encodeSlots,
   fieldEnd,
   instanceValueField,
+  longHashWords,
   type SampleSlots,
   type SeriesDictionary,
   varintEnd,
-} from "@mon/store/driver";
-import { allocateSlots, encodeSlots, longHashWords } from "@mon/store/internal";
+} from "@mon/store/internal";
 import { isKeptValueAt } from "../check-sample.ts";
 import { type IntakeRules, isInRange, type RangeRules } from "../rules.ts";
 import { RunScanner } from "../scan.ts";

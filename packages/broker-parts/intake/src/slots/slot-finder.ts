@@ -1,5 +1,11 @@
-import { fieldEnd, type SampleSlots, type SeriesDictionary, tag, varintEnd } from "@mon/store/driver";
-import { allocateSlots } from "@mon/store/internal";
+import {
+  allocateSlots,
+  fieldEnd,
+  type SampleSlots,
+  type SeriesDictionary,
+  tag,
+  varintEnd,
+} from "@mon/store/internal";
 import { SlotSuccessors } from "./slot-successors.ts";
 
 /** Looks up the samples of encoded reports in a dictionary. A series usually costs one comparison of its bytes, and no hash. */

@@ -1,4 +1,4 @@
-import type { SeriesDictionary } from "@mon/store/driver";
+import type { SeriesDictionary } from "@mon/store/internal";
 
 /** The number of slots that are ranked in one step, which then takes a few milliseconds. */
 const rankedAtOnce = 4_096;

@@ -1,4 +1,4 @@
-import type { SampleSlots } from "@mon/store/driver";
+import type { SampleSlots } from "@mon/store/internal";
 
 /** A report whose series a protocol has looked up already. It is validated like any other. */
 export interface SlotReport {

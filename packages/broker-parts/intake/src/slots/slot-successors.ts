@@ -1,4 +1,4 @@
-import type { SeriesDictionary } from "@mon/store/driver";
+import type { SeriesDictionary } from "@mon/store/internal";
 
 /** Remembers which slot followed each slot. Senders keep the order of their series, so that is the best guess for the next lookup. */
 export class SlotSuccessors {

@@ -1,9 +1,11 @@
 import { isUtf8 } from "node:buffer";
 import { WireType } from "@bufbuild/protobuf/wire";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
-import { Kind, type Label, type Sample, SampleFlag, seriesKey, type ValueBits } from "@mon/store";
+import { Kind, type Label, type Sample, seriesKey } from "@mon/store";
+import { SampleFlag, type ValueBits } from "@mon/store/internal";
 import { conventionalUnits } from "../../src/conventional-units.ts";
-import { prometheusLabel, prometheusName, type Reason } from "../../src/index.ts";
+import { prometheusLabel, prometheusName } from "../../src/prometheus-name.ts";
+import type { Reason } from "../../src/reason.ts";
 import { type IntakeRules, isInRange, type RangeRules } from "../../src/rules.ts";
 import { hostIdPattern, labelNamePattern, metricNamePattern, openTelemetryPattern } from "./patterns.ts";
 import { type MistypedField, type RawSample, readRawReport } from "./raw-report.ts";

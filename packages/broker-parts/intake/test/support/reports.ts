@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { Kind, ReportSchema } from "@mon/proto";
 import fc from "fast-check";
-import type { PlainLabel, PlainReport, PlainSample, PlainText } from "../../src/index.ts";
+import type { PlainLabel, PlainReport, PlainSample, PlainText } from "../../src/plain-report.ts";
 
 /** A sample as tests write it. */
 export interface TestSample {

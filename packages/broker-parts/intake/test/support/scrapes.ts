@@ -1,4 +1,4 @@
-import type { ReadBatch } from "../../src/index.ts";
+import type { ReadBatch } from "../../src/batch.ts";
 import { type IntakeRules, resolveRules } from "../../src/rules.ts";
 
 export const allRules: readonly IntakeRules[] = [

@@ -1,8 +1,7 @@
 import { setImmediate as turn } from "node:timers/promises";
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import {
   blockMs,
-  type CompleteStore,
   type Fragment,
   fragmentFromSamples,
   Kind,
@@ -10,13 +9,11 @@ import {
   StoreError,
   type WriteFate,
 } from "@mon/store";
-import {
-  Migration,
-  MigrationError,
-  type MigrationJournal,
-  type MigrationRecord,
-  SwitchableStore,
-} from "../../src/index.ts";
+import type { CompleteStore } from "@mon/store/internal";
+import { MigrationError } from "../../src/errors.ts";
+import { Migration } from "../../src/migration.ts";
+import type { MigrationJournal, MigrationRecord } from "../../src/record.ts";
+import { SwitchableStore } from "../../src/switchable-store.ts";
 
 const nowMs: number = Date.UTC(2026, 0, 10);
 const hosts = ["web-1", "web-2", "db"];

@@ -5,7 +5,7 @@ import {
   ExportMetricsServiceRequestSchema,
   type KeyValueSchema,
   type MetricSchema,
-} from "@mon/proto/otlp";
+} from "@mon/proto/internal";
 import { type TranslateOptions, translate } from "../../src/translate.ts";
 import type { TranslatedPoint } from "../../src/translated-point.ts";
 

@@ -1,5 +1,5 @@
 import type { Histogram } from "@mon/promql/histograms";
-import { histogramFromJson } from "@mon/promql/internal-parts";
+import { histogramFromJson } from "@mon/promql/internal";
 import { MalformedInput } from "./series-samples.ts";
 
 /** It is enough for the highest `limits.histogramBucketsMax`. */

@@ -1,4 +1,4 @@
-import { parseSeries, splitSample, TextFormat } from "@mon/base/exposition";
+import { parseSeries, splitSample, TextFormat } from "@mon/base/internal";
 import { parseExportedHistogram } from "./exported-histogram.ts";
 import { SampleGatherer, type SampleValue, type SeriesIdentity } from "./sample-gatherer.ts";
 import {

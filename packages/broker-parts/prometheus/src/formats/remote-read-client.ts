@@ -1,6 +1,5 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { decompress, decompressedSize } from "@mon/base/snappy";
-import { crc32c } from "@mon/leveldb-check";
+import { decompress, decompressedSize, InvalidInputError } from "@mon/base/internal";
+import { crc32c } from "@mon/leveldb-check/internal";
 import type { HistogramSample } from "@mon/promql/histograms";
 import { chunkEncodings } from "../histograms/chunk-format.ts";
 import { decodeHistogramChunk } from "../histograms/decode-chunk.ts";

@@ -43,13 +43,6 @@ export function sampleCountOf({ values, histograms }: SeriesSamples): number {
 /** The input of an import is malformed. The message says where, and what was expected. */
 export class MalformedInput extends Error {
   override readonly name = "MalformedInput";
-
-  /** Matches by name, so that errors from another copy of this package count too. npm installs two copies if versions differ. */
-  static override [Symbol.hasInstance](error: unknown): boolean {
-    return this === MalformedInput
-      ? error instanceof Error && error.name === "MalformedInput"
-      : super[Symbol.hasInstance](error);
-  }
 }
 
 /** The name of a series' metric; empty if it has none. */

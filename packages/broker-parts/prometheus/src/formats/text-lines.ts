@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { isInvalidDocument } from "@mon/base/internal-errors";
+import { isInvalidDocument } from "@mon/base/internal";
 import { LineSplitter } from "./line-splitter.ts";
 import { MalformedInput } from "./series-samples.ts";
 

@@ -14,11 +14,11 @@ import {
   type Sighting,
   Sightings,
   type StoredRange,
-} from "@mon/cluster/internal-ha";
+} from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import { HaPeerService } from "@mon/proto";
+import { HaPeerService } from "@mon/proto/internal";
 import type { Routes } from "@mon/rpc";
-import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
+import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc";
 import { addCounter, addGauges, type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { loadWriters, saveWriters } from "./writers-file.ts";

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import type { Sighting } from "@mon/cluster/internal-ha";
+import type { Sighting } from "@mon/cluster";
 import { MalformedRequest } from "../proto-reader.ts";
 import type { WriteVersion } from "../series-labels.ts";
 import { isSendersOwn, mayNameReplica } from "./replica-labels.ts";

@@ -6,7 +6,7 @@ import {
   type SeriesWriter,
   type Sighting,
   type StoredRange,
-} from "@mon/cluster/internal-ha";
+} from "@mon/cluster";
 import { Refusal } from "../refusal.ts";
 import type { WriteVersion } from "../series-labels.ts";
 import { type ReplicaSettings, replicaLabelsOf, shardLabel } from "./replica-labels.ts";

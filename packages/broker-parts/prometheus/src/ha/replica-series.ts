@@ -1,4 +1,4 @@
-import type { Admission, ReplicaWrite } from "@mon/cluster/internal-ha";
+import type { Admission, ReplicaWrite } from "@mon/cluster";
 import { Refusal } from "../refusal.ts";
 import {
   isSendersOwn,

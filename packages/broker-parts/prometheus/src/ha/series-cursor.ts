@@ -1,4 +1,4 @@
-import { isSameBytes } from "@mon/store/driver";
+import { isSameBytes } from "@mon/store/internal";
 import { staleMarkerBits } from "../formats/series-samples.ts";
 import { skimHistogram } from "../histograms/message.ts";
 import { ProtoReader } from "../proto-reader.ts";

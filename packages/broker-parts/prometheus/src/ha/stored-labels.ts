@@ -1,7 +1,7 @@
 /** Remote write stores a replica's series without the replica label. Imports and reads that have this label must reach the same series. */
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { LabelMatcher, SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
-import { valueCountOf } from "@mon/promql/internal-parts";
+import { valueCountOf } from "@mon/promql/internal";
 import {
   bitsOf,
   type LabelPair,

@@ -5,7 +5,7 @@
  */
 import type { HistogramFault, SentHistogram } from "@mon/intake";
 import { type HistogramSample, ResetHint } from "@mon/promql/histograms";
-import { observationsProblem } from "@mon/promql/internal-parts";
+import { observationsProblem } from "@mon/promql/internal";
 import { staleMarkerBits } from "../formats/series-samples.ts";
 import { ProtoReader } from "../proto-reader.ts";
 import { block, number } from "../proto-writer.ts";

@@ -1,5 +1,5 @@
 import type { HistogramSeries } from "@mon/intake";
-import { tag } from "@mon/store/driver";
+import { tag } from "@mon/store/internal";
 import type { SeriesSamples } from "../formats/series-samples.ts";
 import { block } from "../proto-writer.ts";
 import { fieldsOf } from "./sample-fields.ts";

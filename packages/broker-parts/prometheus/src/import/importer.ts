@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { Backoff, type Clock, sleep } from "@mon/base";
+import { Backoff, type Clock, sleep } from "@mon/base/internal";
 import type { CheckedSender } from "@mon/intake";
 import {
   type DescribeMetrics,

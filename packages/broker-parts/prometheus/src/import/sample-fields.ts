@@ -1,5 +1,5 @@
-import { Kind, noInstance } from "@mon/store";
-import { tag } from "@mon/store/driver";
+import { Kind } from "@mon/store";
+import { noInstance, tag } from "@mon/store/internal";
 import { metricNameOf, type SeriesSamples } from "../formats/series-samples.ts";
 import { putVarint, varintSize } from "../proto-writer.ts";
 

@@ -1,14 +1,7 @@
-import { freeBuffer, Memory } from "@mon/base";
+import { freeBuffer, Memory } from "@mon/base/internal";
 import type { SampleTable } from "@mon/intake";
-import {
-  areSameTimestamps,
-  partsOf,
-  type TablePart,
-  tableSeriesBytesMax,
-  timestampsKey,
-} from "@mon/intake/internal";
-import { compareSeries, tag } from "@mon/store/driver";
-import { wordsOf } from "@mon/store/internal";
+import { areSameTimestamps, partsOf, type TablePart, tableSeriesBytesMax, timestampsKey } from "@mon/intake";
+import { compareSeries, tag, wordsOf } from "@mon/store/internal";
 import type { SeriesSamples } from "../formats/series-samples.ts";
 import { putVarint } from "../proto-writer.ts";
 import { fieldsOf } from "./sample-fields.ts";

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { PassThrough } from "node:stream";
 import { finished } from "node:stream/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type Compression, decompress } from "@mon/base/internal";
+import { type Compression, decompress } from "@mon/base/node";
 import { allowSlowBody } from "@mon/rpc";
 import { MalformedInput } from "../formats/series-samples.ts";
 import { Refusal } from "../refusal.ts";

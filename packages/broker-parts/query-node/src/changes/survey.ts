@@ -1,17 +1,14 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { BaseView, type QueryView } from "@mon/query";
+import type { HostRuns, Kind, Matcher, SampleSelector, Series, TimeRange } from "@mon/store";
 import {
-  type HostRuns,
-  type Kind,
-  type Matcher,
-  type SampleSelector,
-  type Series,
+  instanceOf,
+  isHistogramPart,
+  isInSubset,
+  listSubset,
   type SeriesSubset,
   samplesIn,
-  type TimeRange,
-} from "@mon/store";
-import { isInSubset } from "@mon/store/driver";
-import { instanceOf, isHistogramPart, listSubset } from "@mon/store/internal";
+} from "@mon/store/internal";
 import type { SeriesSelection } from "../series/series-selection.ts";
 import { SharedInstances } from "../series/shared-instances.ts";
 

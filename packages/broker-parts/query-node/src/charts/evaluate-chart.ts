@@ -1,6 +1,6 @@
-import { Labels, PromqlError, type QueryNotes, type QueryRange } from "@mon/promql";
-import { expandIntervals } from "@mon/promql/internal-intervals";
-import { lookBackMs as defaultLookBackMs } from "@mon/promql/windows";
+import { Labels, PromqlError, type QueryRange } from "@mon/promql";
+import type { QueryNotes } from "@mon/promql/internal";
+import { lookBackMs as defaultLookBackMs, expandIntervals } from "@mon/promql/internal";
 import { evaluateToSeries } from "../queries/evaluate-promql.ts";
 import { splitRangeQuery } from "../queries/split-query.ts";
 import type { PromqlInput, TaskContext, TaskResult } from "../queries/task.ts";

@@ -1,6 +1,7 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { SeriesValues } from "@mon/promql";
-import { histogramQuantile, histogramSamples } from "@mon/promql/histograms";
+import { histogramSamples } from "@mon/promql/histograms";
+import { histogramQuantile } from "@mon/promql/internal";
 
 const percentiles = [50, 95, 99];
 /** The number of buckets that are examined before yielding to the event loop. */

@@ -2,16 +2,10 @@
  * Gives the rates of each host a range that suits its own sample interval. With one range for all, a single host that reports rarely
  * would flatten the peaks of the others.
  */
-import {
-  type Call,
-  type Expression,
-  format,
-  PromqlError,
-  parse,
-  type QueryTimes,
-  type VectorSelector,
-} from "@mon/promql";
-import { matcherLimits } from "@mon/store";
+
+import { type Expression, format, PromqlError, parse } from "@mon/promql";
+import type { Call, QueryTimes, VectorSelector } from "@mon/promql/internal";
+import { matcherLimits } from "@mon/store/internal";
 import type { Sampling } from "./sampling.ts";
 
 /** Hosts with similar sample intervals. */

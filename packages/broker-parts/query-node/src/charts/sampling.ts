@@ -1,7 +1,6 @@
 import type { QueryRange, SelectRequest, SeriesSamples } from "@mon/promql";
 import type { DividedSource } from "@mon/promql/internal";
-import { selectionsOf } from "@mon/promql/internal";
-import { valueCountOf } from "@mon/promql/internal-parts";
+import { selectionsOf, valueCountOf } from "@mon/promql/internal";
 import type { TaskContext } from "../queries/task.ts";
 
 /** How the series of a query are sampled. */

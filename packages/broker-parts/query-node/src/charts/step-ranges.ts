@@ -1,6 +1,8 @@
 /** Handles the ranges that follow the step of a chart, as in `increase(x[$__interval])`. */
-import { type Call, type Expression, parse } from "@mon/promql";
-import { expandDurations, hasVariable, type Intervals, maskIntervals } from "@mon/promql/internal-intervals";
+
+import { type Expression, parse } from "@mon/promql";
+import type { Call } from "@mon/promql/internal";
+import { expandDurations, hasVariable, type Intervals, maskIntervals } from "@mon/promql/internal";
 
 /** Functions whose result grows with the length of their range. */
 const accumulates = /^(?:increase|delta|changes|resets|(?:sum|count)_over_time)$/;

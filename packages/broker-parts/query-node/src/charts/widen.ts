@@ -2,15 +2,9 @@
  * Rewrites a query so that its evaluations skip no samples. A selector sees only the last sample before an evaluation, and a function
  * only its range, so both miss what happens between evaluations that are further apart.
  */
-import {
-  type Binary,
-  type Call,
-  type Expression,
-  format,
-  parse,
-  type QueryTimes,
-  type VectorSelector,
-} from "@mon/promql";
+
+import { type Expression, format, parse } from "@mon/promql";
+import type { Binary, Call, QueryTimes, VectorSelector } from "@mon/promql/internal";
 
 export interface Widening extends QueryTimes {
   readonly sampleIntervalMs: number;

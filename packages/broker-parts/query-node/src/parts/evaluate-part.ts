@@ -1,4 +1,5 @@
-import type { QueryNotes, SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
+import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
+import type { QueryNotes } from "@mon/promql/internal";
 import { queryPart } from "@mon/promql/internal";
 import { evaluateShards } from "../queries/split-query.ts";
 import { type PartInput, resultBytes, type TaskContext, type TaskResult } from "../queries/task.ts";

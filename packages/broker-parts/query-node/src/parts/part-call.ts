@@ -1,6 +1,5 @@
 import type { PartResult, QueryPart } from "@mon/promql/internal";
-import type { MemoryAccount } from "@mon/store";
-import type { HostShare } from "@mon/store/internal";
+import type { HostShare, MemoryAccount } from "@mon/store/internal";
 
 /** Asks a broker to evaluate a part of a query for its share of the hosts. */
 export interface PartCall {

@@ -9,7 +9,7 @@ import type {
   EvaluatePartResponseSchema,
   QueryPartHistograms,
   QueryPartHistogramsSchema,
-} from "@mon/proto";
+} from "@mon/proto/internal";
 import { packRuns } from "@mon/store/internal";
 import { unpackSeries } from "../queries/packed-series.ts";
 import { resultBytes } from "../queries/task.ts";

@@ -1,10 +1,10 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { SeriesSamples } from "@mon/promql";
-import { type EvaluatePartRequest, QueryPartPeerService, type QueryPartSummary } from "@mon/proto";
+import { type EvaluatePartRequest, QueryPartPeerService, type QueryPartSummary } from "@mon/proto/internal";
 import type { QuerySource } from "@mon/query";
-import { type MemberGate, type PeerCluster, servePeers } from "@mon/rpc/internal";
-import type { MemoryAccount } from "@mon/store";
+import { type MemberGate, type PeerCluster, servePeers } from "@mon/rpc";
+import type { MemoryAccount } from "@mon/store/internal";
 import { Counter, type Registry } from "prom-client";
 import { childOf, timedOut } from "../queries/abort.ts";
 import type { QueryRunner } from "../queries/query-runner.ts";

@@ -1,5 +1,6 @@
-import { Labels, type QueryNotes, type QueryResult, type SeriesValues, type VectorSample } from "@mon/promql";
+import { Labels, type QueryResult, type SeriesValues, type VectorSample } from "@mon/promql";
 import { histogramAt, histogramRuns } from "@mon/promql/histograms";
+import type { QueryNotes } from "@mon/promql/internal";
 import { runBytes } from "@mon/promql/internal";
 import { continueRange } from "../results/known-range.ts";
 import { resultText } from "../results/result-text.ts";

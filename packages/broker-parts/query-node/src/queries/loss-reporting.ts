@@ -1,6 +1,6 @@
 import type { QuerySource, QueryView } from "@mon/query";
-import { allTime, type TimeRange } from "@mon/store";
-import { distinctReasons, type LossLedger } from "@mon/store/internal";
+import type { TimeRange } from "@mon/store";
+import { allTime, distinctReasons, type LossLedger } from "@mon/store/internal";
 
 /** Makes every read of a source name the recorded losses in its hosts and time range (P5). */
 export function reportingLosses(

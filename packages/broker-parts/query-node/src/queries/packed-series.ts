@@ -1,8 +1,8 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { Labels, type SeriesSamples } from "@mon/promql";
 import type { HistogramRun } from "@mon/promql/histograms";
 import { copyRuns, runBytes } from "@mon/promql/internal";
-import type { MemoryAccount } from "@mon/store";
+import type { MemoryAccount } from "@mon/store/internal";
 import { type PackedRuns, packRuns, unpackRuns } from "@mon/store/internal";
 
 /** Series in the form in which they cross threads. Structured cloning would copy the whole buffer behind each of their arrays. */

@@ -1,5 +1,5 @@
 import { QueryError } from "@mon/query";
-import type { MemoryAccount } from "@mon/store";
+import type { MemoryAccount } from "@mon/store/internal";
 import { ApiError } from "../api-error.ts";
 
 /** The state of a {@link QueryMeter}, which the main thread and a worker share. */

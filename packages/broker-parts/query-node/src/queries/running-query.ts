@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { ConnectError } from "@connectrpc/connect";
-import { registerQuery } from "@mon/base/internal";
+import { registerQuery } from "@mon/base/node";
 import { type Caller, type ConcurrencyLimiter, stopping } from "@mon/rpc";
 import { ApiError } from "../api-error.ts";
 import { childOf, ended, follow, timedOut } from "./abort.ts";

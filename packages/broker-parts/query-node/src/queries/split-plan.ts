@@ -1,7 +1,7 @@
 /** Decides how one query is divided among several workers. */
 
-import { type Expression, PromqlError, parse, type QueryRange, reachOf } from "@mon/promql";
-import { operandsOf } from "@mon/promql/internal";
+import { type Expression, PromqlError, parse, type QueryRange } from "@mon/promql";
+import { operandsOf, reachOf } from "@mon/promql/internal";
 import type { PromqlInput } from "./task.ts";
 
 /** A part covers at least this much time. Below it, finding the series, which each part repeats, is most of the work. */

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { registerQuery } from "@mon/base/internal";
+import { registerQuery } from "@mon/base/node";
 import type { Divide } from "@mon/promql/internal";
 import type { StoredSeries } from "../series/host-series-source.ts";
 import { childOf, ended, moved } from "./abort.ts";

@@ -1,7 +1,7 @@
 import type { QueryOptions, QueryRange, SeriesValues } from "@mon/promql";
 import type { DividedSource, PartResult, QueryPart } from "@mon/promql/internal";
 import { runBytes } from "@mon/promql/internal";
-import type { SeriesSubset } from "@mon/store";
+import type { SeriesSubset } from "@mon/store/internal";
 
 export interface PromqlInput {
   readonly query: string;

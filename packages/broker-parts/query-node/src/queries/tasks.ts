@@ -1,10 +1,10 @@
 /** The work that runs in a worker or on the main thread alike. A task reads only from its source, so it can be repeated. */
 
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { SeriesSamples, SeriesSource, SeriesValues } from "@mon/promql";
 import type { Divide } from "@mon/promql/internal";
 import { histogramsIn } from "@mon/promql/internal";
-import { samplesIn } from "@mon/store";
+import { samplesIn } from "@mon/store/internal";
 import { compareSeries } from "../changes/compare-series.ts";
 import { evaluateChart } from "../charts/evaluate-chart.ts";
 import { evaluatePart } from "../parts/evaluate-part.ts";

@@ -1,5 +1,5 @@
 import type { Worker } from "node:worker_threads";
-import type { Clock, Timer } from "@mon/base";
+import type { Clock, Timer } from "@mon/base/internal";
 import { QueryThread } from "./query-thread.ts";
 
 export interface WorkerPoolDeps {

@@ -1,7 +1,7 @@
 /** The calls between the main thread and a query worker. */
 
-import type { QueryNotes, SelectRequest } from "@mon/promql";
-import type { QueryPart } from "@mon/promql/internal";
+import type { SelectRequest } from "@mon/promql";
+import type { QueryNotes, QueryPart } from "@mon/promql/internal";
 import type { PackedSeries } from "./packed-series.ts";
 import type { MeterState } from "./query-meter.ts";
 import type { WorkerInput } from "./task.ts";

@@ -1,6 +1,6 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { SeriesSamples } from "@mon/promql";
-import type { StoreSnapshot } from "@mon/store";
+import type { StoreSnapshot } from "@mon/store/internal";
 import type { StoredSeries } from "../series/host-series-source.ts";
 import { packSeries } from "./packed-series.ts";
 import type { TaskControl } from "./tasks.ts";

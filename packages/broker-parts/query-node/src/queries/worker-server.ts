@@ -1,10 +1,10 @@
 /** The worker's side of `worker-protocol.ts`. */
 
 import type { MessagePort } from "node:worker_threads";
-import { nextQueryTurn, registerQuery } from "@mon/base/internal";
+import { nextQueryTurn, registerQuery } from "@mon/base/node";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import type { Divide, PartResult } from "@mon/promql/internal";
-import type { Querier } from "@mon/store";
+import type { Querier } from "@mon/store/internal";
 import { HostSeriesSource } from "../series/host-series-source.ts";
 import { packedBytes, packSeries, unpackSeries } from "./packed-series.ts";
 import { PortCalls, prefetched } from "./port-calls.ts";

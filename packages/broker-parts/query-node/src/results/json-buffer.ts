@@ -1,4 +1,4 @@
-import { formatNumber } from "@mon/promql";
+import { formatNumber } from "@mon/promql/internal";
 
 const initialBytes = 4_096;
 /** Maximum length of a formatted number: a sign, `0.00000` and 17 digits. */

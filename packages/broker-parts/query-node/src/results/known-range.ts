@@ -1,15 +1,6 @@
-import {
-  format,
-  Labels,
-  parse,
-  type QueryNotes,
-  type QueryRange,
-  type QueryResult,
-  reachOf,
-  type SeriesValues,
-} from "@mon/promql";
-import { copyRuns, joinRuns } from "@mon/promql/internal";
-import type { ChangeLog } from "@mon/store";
+import { format, Labels, parse, type QueryRange, type QueryResult, type SeriesValues } from "@mon/promql";
+import { copyRuns, joinRuns, type QueryNotes, reachOf } from "@mon/promql/internal";
+import type { ChangeLog } from "@mon/store/internal";
 import type { KnownResult, ResultCache } from "./result-cache.ts";
 
 export type MatrixResult = Extract<QueryResult, { readonly type: "matrix" }>;

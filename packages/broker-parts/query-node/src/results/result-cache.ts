@@ -1,5 +1,5 @@
 import type { SeriesValues } from "@mon/promql";
-import type { ChangeLog } from "@mon/store";
+import type { ChangeLog } from "@mon/store/internal";
 import { LRUCache } from "lru-cache";
 import { Counter, Gauge, type Registry } from "prom-client";
 import { resultBytes } from "../queries/task.ts";

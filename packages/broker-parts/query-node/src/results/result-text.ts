@@ -1,10 +1,11 @@
-import { formatNumber, type QueryResult, type SeriesValues, type VectorSample } from "@mon/promql";
+import type { QueryResult, SeriesValues, VectorSample } from "@mon/promql";
 import {
   type Histogram,
   type HistogramRun,
   histogramSamples,
   populatedBuckets,
 } from "@mon/promql/histograms";
+import { formatNumber } from "@mon/promql/internal";
 import { JsonBuffer, viewOf } from "./json-buffer.ts";
 
 /** The bytes of a response that are written at once: about a millisecond of work. */

@@ -1,36 +1,36 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
+import type { Labels, SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import {
   hostLabels,
   hostMatchers,
-  type Labels,
+  type JoinedRun,
+  joinParts,
+  mixedWarning,
   type SelectEstimate,
-  type SelectRequest,
-  type SeriesSamples,
-  type SeriesSource,
-} from "@mon/promql";
-import { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal-parts";
+  valueCountOf,
+} from "@mon/promql/internal";
 import type { OpenedShare, QueryView } from "@mon/query";
-import { streamLatest } from "@mon/query/internal";
+import { streamLatest } from "@mon/query";
 import {
   compileMatchers,
   type HostRuns,
-  type Inventory,
-  type LatestSample,
   type Matcher,
-  type Querier,
   type SampleSelector,
   type SeriesRun,
-  type StoreSnapshot,
-  samplesIn,
   type TimeRange,
 } from "@mon/store";
-import { Slabs } from "@mon/store/driver";
 import type { HostShare, RangeSelection } from "@mon/store/internal";
 import {
   HeldMemory,
+  type Inventory,
   isHistogramPart,
   isListed,
+  type LatestSample,
   partLabel,
+  type Querier,
+  Slabs,
+  type StoreSnapshot,
+  samplesIn,
   wholeSeriesKey,
   wholeSeriesOf,
 } from "@mon/store/internal";

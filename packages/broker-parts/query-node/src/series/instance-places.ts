@@ -1,5 +1,5 @@
-import { noInstance, type Series } from "@mon/store";
-import { isUnlistedHost } from "@mon/store/internal";
+import type { Series } from "@mon/store";
+import { isUnlistedHost, noInstance } from "@mon/store/internal";
 
 /**
  * Determines, in one pass over the index, which stored series may have the same PromQL labels as another. A value of `instance`

@@ -1,6 +1,6 @@
-import { mergeSeries, overlap, PromqlError, type SeriesSamples } from "@mon/promql";
-import { valueCountOf } from "@mon/promql/internal-parts";
-import type { MemoryAccount } from "@mon/store";
+import { mergeSeries, PromqlError, type SeriesSamples } from "@mon/promql";
+import { overlap, valueCountOf } from "@mon/promql/internal";
+import type { MemoryAccount } from "@mon/store/internal";
 
 /** The position of a read. Selectors are read in turn and stores return hosts in order, so positions only increase. */
 export interface Position {

@@ -1,13 +1,8 @@
-import { nextQueryTurn } from "@mon/base/internal";
-import { hostMatchers, PromqlError, parseSelector } from "@mon/promql";
-import {
-  compileMatchers,
-  type HostSeries,
-  type Matcher,
-  type Series,
-  type SeriesLister,
-  type SeriesSelector,
-} from "@mon/store";
+import { nextQueryTurn } from "@mon/base/node";
+import { PromqlError } from "@mon/promql";
+import { hostMatchers, parseSelector } from "@mon/promql/internal";
+import { compileMatchers, type HostSeries, type Matcher, type Series, type SeriesSelector } from "@mon/store";
+import type { SeriesLister } from "@mon/store/internal";
 import { ApiError } from "../api-error.ts";
 
 /** The number of series listed before yielding to the event loop. */

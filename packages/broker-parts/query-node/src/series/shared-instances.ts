@@ -1,4 +1,5 @@
-import { noInstance, type Series, type SeriesTarget } from "@mon/store";
+import type { Series } from "@mon/store";
+import { noInstance, type SeriesTarget } from "@mon/store/internal";
 
 /**
  * Finds the values of `instance` that come from more than one place: from two hosts, or from one host both as its id and as a stored

@@ -1,5 +1,6 @@
-import { hostLabels } from "@mon/promql";
-import type { HostSeries, QueryShortcuts, SeriesLister, SeriesSelector } from "@mon/store";
+import { hostLabels } from "@mon/promql/internal";
+import type { HostSeries, SeriesSelector } from "@mon/store";
+import type { QueryShortcuts, SeriesLister } from "@mon/store/internal";
 import { wholeSeriesOf } from "@mon/store/internal";
 import type { Position, SplitSeries } from "./series-merger.ts";
 import { SharedInstances } from "./shared-instances.ts";

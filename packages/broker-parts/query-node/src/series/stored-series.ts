@@ -1,5 +1,5 @@
 /** The imports of the engine are dynamic, because a broker starts faster without it. */
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { QuerySource } from "@mon/query";
 import type { StoredSeries } from "./host-series-source.ts";
 

@@ -4,7 +4,7 @@
  * data. Because a block with a digest is never merged with another copy, its sender can also apply the query's reduction to it.
  */
 import { blockMs, blockStart, type Series, type SeriesRun } from "@mon/store";
-import type { SamplePicker, SampleSpan } from "@mon/store/driver";
+import type { SamplePicker, SampleSpan } from "@mon/store/internal";
 import type { PeerRuns } from "../peer.ts";
 
 type MemberHost = PeerRuns["hosts"][number];

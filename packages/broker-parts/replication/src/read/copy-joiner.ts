@@ -1,5 +1,5 @@
 import { type SeriesRun, seriesKey } from "@mon/store";
-import { isSameSeries, joinRuns, Slabs } from "@mon/store/driver";
+import { isSameSeries, joinRuns, Slabs } from "@mon/store/internal";
 
 /** Samples that are joined before yielding to the event loop. They take about a millisecond. */
 const samplesPerTurn = 262_144;

@@ -1,5 +1,5 @@
 import type { HostRuns, SeriesRun } from "@mon/store";
-import { SamplePicker } from "@mon/store/driver";
+import { SamplePicker } from "@mon/store/internal";
 import type { DigestRequest, PeerRuns, PeerScanRequest } from "../peer.ts";
 import type { Placement } from "../topology.ts";
 import { BlockDigester } from "./block-digests.ts";

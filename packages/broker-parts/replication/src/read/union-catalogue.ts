@@ -1,19 +1,22 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import {
-  allTime,
   compareSamples,
   type HostEntry,
   type HostLatest,
   type HostSeries,
-  type HostsRequest,
-  type LatestSample,
   type Matcher,
   type SeriesSelector,
-  type SeriesTarget,
   seriesKey,
 } from "@mon/store";
-import { isSameSeries } from "@mon/store/driver";
-import { type LossExtent, textOf } from "@mon/store/internal";
+import {
+  allTime,
+  type HostsRequest,
+  isSameSeries,
+  type LatestSample,
+  type LossExtent,
+  type SeriesTarget,
+  textOf,
+} from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";
 import type { CataloguePeer, CataloguePeersById, HostPage, PeerSeriesRequest } from "../catalogue-peer.ts";
 import { mayBeIncomplete } from "../completeness.ts";

@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { LostData } from "../lost-data.ts";
 import type { ReadPeer } from "../peer.ts";
 import type { RingView } from "../ring-view.ts";

@@ -1,5 +1,5 @@
 import { blockMs, type HostRuns, type SampleSelector } from "@mon/store";
-import { isInSubset } from "@mon/store/driver";
+import { isInSubset } from "@mon/store/internal";
 import { firstMismatch } from "./block-digests.ts";
 import { CopyJoiner } from "./copy-joiner.ts";
 import { type RoundOptions, ScanRound } from "./scan-round.ts";

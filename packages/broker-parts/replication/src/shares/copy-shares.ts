@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import { blockMs } from "@mon/store";
 import type { HostShare, RangeSelection, ShareCopy } from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";

@@ -1,4 +1,4 @@
-import type { SeriesTarget } from "@mon/store";
+import type { SeriesTarget } from "@mon/store/internal";
 import { type HostShare, instanceOf } from "@mon/store/internal";
 
 /** Collects the values of `instance` that the selected series of each host have. */

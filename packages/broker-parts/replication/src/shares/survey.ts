@@ -1,6 +1,6 @@
 /** Before a query is divided, each member reports which of the selected hosts it has, with checksums of its copies. */
-import { blockMs, type QueryShortcuts, type TimeRange } from "@mon/store";
-import type { RangeSelection } from "@mon/store/internal";
+import { blockMs, type TimeRange } from "@mon/store";
+import type { QueryShortcuts, RangeSelection } from "@mon/store/internal";
 import type { OfEpoch, PeerReply } from "../peer.ts";
 import type { ReplicaStore } from "../replica-store.ts";
 import { HostInstances } from "./host-instances.ts";

@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { seededCount } from "../../../../../tools/harness/seeded-count.ts";
-import { Topology } from "../../src/index.ts";
-import { CopyShares } from "../../src/internal.ts";
+import { CopyShares } from "../../src/shares/copy-shares.ts";
+import { Topology } from "../../src/topology.ts";
 import { SimStore } from "./sim-store.ts";
 import { type SimulationOptions, simulate } from "./simulation.ts";
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { seededCount } from "../../../../../tools/harness/seeded-count.ts";
-import { LossAudit } from "../../src/internal.ts";
+import { LossAudit } from "../../src/loss-audit.ts";
 import { events, type PairOptions, PairRun } from "./event-pairs.ts";
 
 const firstSeed = Number(process.env.SEED ?? 1);

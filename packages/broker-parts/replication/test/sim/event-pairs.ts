@@ -1,7 +1,8 @@
-import { sleep } from "@mon/base";
-import { blockMs, type Fragment, type Loss } from "@mon/store";
-import { createBackup, readBackup, restoreBackup, verifyBackup } from "@mon/store/backup";
-import { overlaps } from "@mon/store/internal";
+import { sleep } from "@mon/base/internal";
+import { blockMs, type Fragment } from "@mon/store";
+import { createBackup, restoreBackup, verifyBackup } from "@mon/store/backup";
+import type { Loss } from "@mon/store/internal";
+import { overlaps, readBackup } from "@mon/store/internal";
 import { collect } from "../../../../../tools/harness/collect.ts";
 import type { FaultyStore } from "./faulty-store.ts";
 import { nameOf } from "./sim-store.ts";

@@ -3,7 +3,6 @@ import {
   type ColumnSlice,
   type Fragment,
   type HostRuns,
-  type Loss,
   type Partition,
   type ReadRequest,
   type SampleSelector,
@@ -11,8 +10,14 @@ import {
   type TimeRange,
   type WriteFate,
 } from "@mon/store";
-import { comparePartitions, type DamagedPart, type Piece } from "@mon/store/driver";
-import { describeRange, overlaps } from "@mon/store/internal";
+import type { Loss } from "@mon/store/internal";
+import {
+  comparePartitions,
+  type DamagedPart,
+  describeRange,
+  overlaps,
+  type Piece,
+} from "@mon/store/internal";
 import { SimStore } from "./sim-store.ts";
 
 interface LostSegment {

@@ -1,6 +1,9 @@
 import type { WriteFate } from "@mon/store";
-import { Copier, ReplicaServer, RingView, Topology } from "../../src/index.ts";
+import { Copier } from "../../src/copier.ts";
+import { ReplicaServer } from "../../src/replica-server.ts";
+import { RingView } from "../../src/ring-view.ts";
 import { Tally } from "../../src/tally.ts";
+import { Topology } from "../../src/topology.ts";
 import { SimStore } from "./sim-store.ts";
 import { type ScriptedEvent, Simulation, type SimulationOptions } from "./simulation.ts";
 

@@ -1,22 +1,22 @@
-import { TokenBucket } from "@mon/base";
+import { TokenBucket } from "@mon/base/internal";
 import type { ClusterCommand } from "@mon/cluster";
-import { type SeededRandom, SimProcess, type VirtualLoop } from "@mon/raft/testing";
+import { SimProcess, type VirtualLoop } from "@mon/raft/internal";
+import type { SeededRandom } from "@mon/raft/testing";
 import { type Fragment, type Partition, StoreError } from "@mon/store";
 import { collect } from "../../../../../tools/harness/collect.ts";
-import {
-  Coordinator,
-  Copier,
-  DeleteApplier,
-  HandOver,
-  PartitionHandoff,
-  Repair,
-  ReplicaServer,
-  ReplicationError,
-  RingView,
-  UnderReplicated,
-  UnionReader,
-} from "../../src/index.ts";
-import { ForeignPartitions, LossAudit } from "../../src/internal.ts";
+import { Coordinator } from "../../src/coordinator.ts";
+import { Copier } from "../../src/copier.ts";
+import { DeleteApplier } from "../../src/delete-applier.ts";
+import { ReplicationError } from "../../src/errors.ts";
+import { ForeignPartitions } from "../../src/foreign-partitions.ts";
+import { HandOver } from "../../src/hand-over.ts";
+import { LossAudit } from "../../src/loss-audit.ts";
+import { PartitionHandoff } from "../../src/partition-handoff.ts";
+import { UnionReader } from "../../src/read/union-reader.ts";
+import { Repair } from "../../src/repair.ts";
+import { ReplicaServer } from "../../src/replica-server.ts";
+import { RingView } from "../../src/ring-view.ts";
+import { UnderReplicated } from "../../src/under-replicated.ts";
 import { FaultyStore } from "./faulty-store.ts";
 import { SimLosses } from "./sim-losses.ts";
 import type { SimNetwork } from "./sim-network.ts";

@@ -1,7 +1,7 @@
-import type { SimProcess } from "@mon/raft/testing";
+import type { SimProcess } from "@mon/raft/internal";
 import { LossLedger } from "@mon/store/internal";
 import { callWithin } from "../../src/call.ts";
-import type { ClusterLosses } from "../../src/internal.ts";
+import type { ClusterLosses } from "../../src/loss-audit.ts";
 import type { FaultyStore } from "./faulty-store.ts";
 import type { SimNetwork } from "./sim-network.ts";
 

@@ -1,6 +1,7 @@
-import type { SeededRandom, SimProcess, VirtualLoop } from "@mon/raft/testing";
+import type { SimProcess, VirtualLoop } from "@mon/raft/internal";
+import type { SeededRandom } from "@mon/raft/testing";
 import { collect } from "../../../../../tools/harness/collect.ts";
-import type { Peer, ReadPeer } from "../../src/index.ts";
+import type { Peer, ReadPeer } from "../../src/peer.ts";
 import type { SimQueries } from "./sim-queries.ts";
 
 /** The receiver of simulated calls. */

@@ -1,7 +1,8 @@
 import assert from "node:assert";
-import { hostLabels, type QueryResult, queryInstant, type SeriesSource } from "@mon/promql";
+import { type QueryResult, queryInstant, type SeriesSource } from "@mon/promql";
 import {
   type Divide,
+  hostLabels,
   joinPartResults,
   type PartResult,
   type QueryPart,
@@ -11,9 +12,11 @@ import type { HostRuns, SampleSelector, TimeRange } from "@mon/store";
 import type { HostShare } from "@mon/store/internal";
 import { collect } from "../../../../../tools/harness/collect.ts";
 import { callWithin } from "../../src/call.ts";
-import { ReplicationError, type UnionReader } from "../../src/index.ts";
-import { CopyShares, selectCompleted } from "../../src/internal.ts";
+import { ReplicationError } from "../../src/errors.ts";
+import type { UnionReader } from "../../src/read/union-reader.ts";
 import type { CopySharesDeps } from "../../src/shares/copy-shares.ts";
+import { CopyShares } from "../../src/shares/copy-shares.ts";
+import { selectCompleted } from "../../src/shares/select-completed.ts";
 import type { SimStore } from "./sim-store.ts";
 
 export interface PartRequest {

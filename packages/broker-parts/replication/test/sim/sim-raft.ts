@@ -1,6 +1,7 @@
 import { applyCommand, type ClusterCommand, type ClusterState, emptyClusterState } from "@mon/cluster";
-import type { SeededRandom, SimProcess, VirtualLoop } from "@mon/raft/testing";
-import { ReplicationError } from "../../src/index.ts";
+import type { SimProcess, VirtualLoop } from "@mon/raft/internal";
+import type { SeededRandom } from "@mon/raft/testing";
+import { ReplicationError } from "../../src/errors.ts";
 
 /** Simulates Raft: every member eventually applies the same commands in order. A failed proposal may or may not be committed. */
 export class SimRaft {

@@ -1,5 +1,4 @@
-import type { SimProcess } from "@mon/raft/testing";
-import type { SeriesTarget } from "@mon/store";
+import type { SimProcess } from "@mon/raft/internal";
 import {
   blockStart,
   Chunk,
@@ -17,6 +16,7 @@ import {
   type TimeRange,
   type WriteFate,
 } from "@mon/store";
+import type { ChecksumRequest, SeriesTarget } from "@mon/store/internal";
 import {
   ColumnBuilder,
   type DamagedPart,
@@ -25,9 +25,10 @@ import {
   fragmentsOfColumns,
   type Piece,
   type PieceName,
-} from "@mon/store/driver";
-import type { ChecksumRequest } from "@mon/store/internal";
-import { contentKey, type MarkedStore, type Removal, type ReplicaStore } from "../../src/index.ts";
+} from "@mon/store/internal";
+import { contentKey } from "../../src/content.ts";
+import type { MarkedStore } from "../../src/delete-applier.ts";
+import type { Removal, ReplicaStore } from "../../src/replica-store.ts";
 
 /** The pieces of a partition by name, each with the fragments that it holds. */
 type Pieces = Map<string, { readonly piece: Piece; readonly fragments: readonly Fragment[] }>;

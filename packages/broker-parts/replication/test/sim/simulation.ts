@@ -1,11 +1,11 @@
-import { announcedVersion, type ClusterCommand, type ClusterState } from "@mon/cluster";
-import { oldestCommandVersion } from "@mon/cluster/internal";
+import { announcedVersion, type ClusterCommand, type ClusterState, oldestCommandVersion } from "@mon/cluster";
 import { queryInstant } from "@mon/promql";
-import { SeededRandom, VirtualLoop } from "@mon/raft/testing";
+import { VirtualLoop } from "@mon/raft/internal";
+import { SeededRandom } from "@mon/raft/testing";
 import type { SeriesRun } from "@mon/store";
 import { blockMs, blockStart, fragmentFromSamples, Kind } from "@mon/store";
-import type { PieceName } from "@mon/store/driver";
-import { Placement } from "../../src/index.ts";
+import type { PieceName } from "@mon/store/internal";
+import { Placement } from "../../src/topology.ts";
 import { FaultyStore } from "./faulty-store.ts";
 import { type Deleted, Ledger, type Sent } from "./ledger.ts";
 import { SimBroker, type SimWorld } from "./sim-broker.ts";

@@ -1,18 +1,22 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
-import { type Board, type BoardChart, type BoardContent, type BoardsChange, layoutLimits } from "@mon/boards";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal";
 import {
+  type Board,
+  type BoardChart,
+  type BoardContent,
+  type BoardsChange,
   chartsOf,
   contentFromLayout,
   convertGrafanaDashboard,
+  layoutLimits,
   layoutOf,
   layoutWithCharts,
   parseLayout,
-} from "@mon/boards/internal";
+} from "@mon/boards";
 import { parse } from "@mon/promql";
 import type { BoardService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
-import { answered, boardsPart, type SharedLog } from "@mon/shared-state/internal";
+import { answered, boardsPart, type SharedLog } from "@mon/shared-state";
 
 /** Creates the handlers of `mon.v1.BoardService`. */
 export function createBoardService(log: SharedLog, now: () => number): ServiceImpl<typeof BoardService> {

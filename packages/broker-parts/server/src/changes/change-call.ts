@@ -1,18 +1,20 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { SelectRequest } from "@mon/promql";
 import type { FindChangesRequest } from "@mon/proto";
-import { type Attempt, runnerOf, timedOut } from "@mon/query-node/internal";
 import {
+  type Attempt,
   affordableSeries,
   type ChangesResponse,
   evaluateTask,
   type Periods,
   parseSelectors,
+  runnerOf,
   SeriesSelection,
   sampledView,
   storedSeriesOf,
   surveyOf,
-} from "@mon/query-node/internal-engine";
+  timedOut,
+} from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
 import { callError } from "../prometheus-api/long-call.ts";
 import { completeness } from "../services/completeness.ts";

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { ApiError } from "@mon/query-node/internal";
+import { ApiError } from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
-import { allTime } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { sendError } from "../prometheus-api/answer.ts";
 import { Parameters } from "../prometheus-api/parameters.ts";
 import type { DeleteDeps } from "./delete-deps.ts";

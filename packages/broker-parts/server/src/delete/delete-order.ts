@@ -1,7 +1,6 @@
-import { ApiError } from "@mon/query-node/internal";
-import { parseSelectors, SeriesSelection } from "@mon/query-node/internal-engine";
-import { allTime, type Deletion, type Matcher, type TimeRange } from "@mon/store";
-import { compileShortMatchers } from "@mon/store/internal";
+import { ApiError, parseSelectors, SeriesSelection } from "@mon/query-node";
+import type { Deletion, Matcher, TimeRange } from "@mon/store";
+import { allTime, compileShortMatchers } from "@mon/store/internal";
 import type { DeleteDeps } from "./delete-deps.ts";
 
 /** What a caller wants to delete, in the form that the audit log records. */

@@ -1,4 +1,4 @@
-import { isLabelName } from "@mon/promql";
+import { isLabelName } from "@mon/promql/internal";
 import type { Series } from "@mon/store";
 import { isClassicMetricName } from "../prometheus-api/exposition.ts";
 import type { ExportedSeries } from "./export-reader.ts";

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { parseDuration } from "@mon/promql";
-import { ApiError } from "@mon/query-node/internal";
+import { parseDuration } from "@mon/promql/internal";
+import { ApiError } from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
 import { Parameters, timeMsMax } from "../prometheus-api/parameters.ts";
 import { refuseAsText, StreamedBody } from "../prometheus-api/streamed-body.ts";

@@ -1,6 +1,8 @@
-import { hostLabels, type Labels } from "@mon/promql";
-import { InstancePlaces, partitionByLabels, type SeriesSelection } from "@mon/query-node/internal-engine";
-import type { SeriesLister, SeriesSelector } from "@mon/store";
+import type { Labels } from "@mon/promql";
+import { hostLabels } from "@mon/promql/internal";
+import { InstancePlaces, partitionByLabels, type SeriesSelection } from "@mon/query-node";
+import type { SeriesSelector } from "@mon/store";
+import type { SeriesLister } from "@mon/store/internal";
 import { isHistogramPart, withoutPartLabel } from "@mon/store/internal";
 
 /** Some series of an export that are read together, one window of time after another. */

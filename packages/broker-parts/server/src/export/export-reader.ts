@@ -1,8 +1,8 @@
-import { hostLabels, type Labels, mergeSeries } from "@mon/promql";
+import { type Labels, mergeSeries } from "@mon/promql";
 import type { HistogramRun } from "@mon/promql/histograms";
-import { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal-parts";
+import { hostLabels, type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal";
 import type { QueryView } from "@mon/query";
-import type { SeriesSelection } from "@mon/query-node/internal-engine";
+import type { SeriesSelection } from "@mon/query-node";
 import { type Series, seriesKey, type TimeRange } from "@mon/store";
 import { isHistogramPart } from "@mon/store/internal";
 import { type ExportPart, planExport } from "./export-plan.ts";

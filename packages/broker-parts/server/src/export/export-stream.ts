@@ -1,7 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { nextQueryTurn } from "@mon/base/internal";
-import { ApiError } from "@mon/query-node/internal";
-import { parseSelectors, SeriesSelection } from "@mon/query-node/internal-engine";
+import { nextQueryTurn } from "@mon/base/node";
+import { ApiError, parseSelectors, SeriesSelection } from "@mon/query-node";
 import type { TimeRange } from "@mon/store";
 import type { ExportDeps } from "./export-deps.ts";
 import { ExportReader } from "./export-reader.ts";

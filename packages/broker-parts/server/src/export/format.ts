@@ -1,6 +1,6 @@
 import { familyName, type MetricMetadata } from "@mon/intake";
 import { histogramSamples } from "@mon/promql/histograms";
-import { histogramToJson } from "@mon/promql/internal-parts";
+import { histogramToJson } from "@mon/promql/internal";
 import { Kind } from "@mon/store";
 import type { ExportedSeries } from "./export-reader.ts";
 

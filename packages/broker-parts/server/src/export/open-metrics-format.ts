@@ -1,5 +1,6 @@
 import type { MetricMetadata } from "@mon/intake";
-import { formatNumber, Labels } from "@mon/promql";
+import { Labels } from "@mon/promql";
+import { formatNumber } from "@mon/promql/internal";
 import type { Series } from "@mon/store";
 import { escapedText, metricNameText, seriesText } from "../prometheus-api/exposition.ts";
 import type { ExportedSeries } from "./export-reader.ts";

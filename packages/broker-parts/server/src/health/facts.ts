@@ -1,7 +1,6 @@
-import type { CopyCount, IdleSetting, MemberState, StoreScope } from "@mon/cluster";
-import type { HaFacts } from "@mon/cluster/internal-ha";
+import type { CopyCount, HaFacts, IdleSetting, MemberState, StoreScope } from "@mon/cluster";
 import type { Collision, RejectionEntry } from "@mon/intake";
-import type { UnusedFile } from "@mon/shared-state/internal";
+import type { UnusedFile } from "@mon/shared-state";
 import type { ConnectionRefusal } from "../ports/connection-limiter.ts";
 import type { Severity } from "./finding.ts";
 

@@ -1,5 +1,5 @@
-import type { HaFacts } from "@mon/cluster/internal-ha";
-import { electionLimits, seriesWritersMax } from "@mon/cluster/internal-ha";
+import type { HaFacts } from "@mon/cluster";
+import { electionLimits, seriesWritersMax } from "@mon/cluster";
 import type { Finding } from "./finding.ts";
 
 const pairsMax = 3;

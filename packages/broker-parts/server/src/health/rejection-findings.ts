@@ -1,5 +1,5 @@
 import type { RejectionEntry } from "@mon/intake";
-import { adviceFor } from "@mon/store/internal-rejections";
+import { adviceFor } from "@mon/store/internal";
 import type { HealthFacts } from "./facts.ts";
 import type { Finding, FindingKind } from "./finding.ts";
 import { timeText } from "./host-findings.ts";

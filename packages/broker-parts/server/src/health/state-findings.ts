@@ -1,4 +1,4 @@
-import type { UnusedFile } from "@mon/shared-state/internal";
+import type { UnusedFile } from "@mon/shared-state";
 import type { Finding } from "./finding.ts";
 
 /** Reports a file with rules, boards or other state that is not in force. */

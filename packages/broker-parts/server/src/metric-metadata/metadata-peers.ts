@@ -1,14 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { Client, ConnectRouter } from "@connectrpc/connect";
-import { MetadataPeerService } from "@mon/proto";
-import {
-  callPeers,
-  type MemberGate,
-  type PeerCluster,
-  type Peers,
-  peersOf,
-  servePeers,
-} from "@mon/rpc/internal";
+import { MetadataPeerService } from "@mon/proto/internal";
+import { callPeers, type MemberGate, type PeerCluster, type Peers, peersOf, servePeers } from "@mon/rpc";
 import type { MetadataTable } from "./metadata-table.ts";
 
 /** What the exchange needs of the cluster that the broker is a member of. */

@@ -1,9 +1,8 @@
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import type { DescribeMetrics, MetricMetadata } from "@mon/intake";
 import type { MetadataService } from "@mon/proto";
-import type { MemberGate } from "@mon/rpc/internal";
-import { type Logger, Recurring } from "@mon/runtime";
-import { JsonFile } from "@mon/runtime/internal";
+import type { MemberGate } from "@mon/rpc";
+import { JsonFile, type Logger, Recurring } from "@mon/runtime";
 import { Kind } from "@mon/store";
 import { loadMetadata, metadataJson } from "./metadata-file.ts";
 import { type MetadataCluster, MetadataPeers } from "./metadata-peers.ts";

@@ -1,6 +1,6 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
-import { AvailabilityPeerService } from "@mon/proto";
-import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
+import { AvailabilityPeerService } from "@mon/proto/internal";
+import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc";
 import { Recurring } from "@mon/runtime";
 import type { Availability } from "./availability.ts";
 import { minutesMax } from "./availability-record.ts";

@@ -1,7 +1,7 @@
 import { constants } from "node:fs";
 import { type FileHandle, open, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
-import { makeDirectory } from "@mon/base/internal";
+import { makeDirectory } from "@mon/base/node";
 import { addGauges, type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { AvailabilityRecord, type RecordedMinute } from "./availability-record.ts";

@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { statfs } from "node:fs/promises";
-import { latestWithin } from "@mon/base/internal";
+import { latestWithin } from "@mon/base/node";
 import { addCounter, addDurationHistograms, RollingLatency } from "@mon/runtime";
 import { Gauge, type Registry } from "prom-client";
 

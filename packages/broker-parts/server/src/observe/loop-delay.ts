@@ -1,7 +1,6 @@
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
-import type { Clock, Timer } from "@mon/base";
-import { addGauge } from "@mon/runtime";
-import { alignedDelayMs } from "@mon/runtime/internal";
+import type { Clock, Timer } from "@mon/base/internal";
+import { addGauge, alignedDelayMs } from "@mon/runtime";
 import type { Registry } from "prom-client";
 
 /** The sampling interval, which each recorded value includes, as with Node's `monitorEventLoopDelay`. */

@@ -8,7 +8,8 @@ import {
   addGauge,
   addGauges,
 } from "@mon/runtime";
-import type { StatsReporter, StoreStats } from "@mon/store";
+import type { StoreStats } from "@mon/store";
+import type { StatsReporter } from "@mon/store/internal";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import type { CertificateFacts } from "../health/facts.ts";
 import type { Lifecycle } from "../lifecycle.ts";

@@ -1,7 +1,6 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { IntakeCounters } from "@mon/intake";
-import { RollingLatency, RollingRate } from "@mon/runtime";
-import { alignedInterval } from "@mon/runtime/internal";
+import { alignedInterval, RollingLatency, RollingRate } from "@mon/runtime";
 import { DiskMetrics } from "./disk-metrics.ts";
 import { LoopDelay } from "./loop-delay.ts";
 import { NetworkTraffic } from "./network-traffic.ts";

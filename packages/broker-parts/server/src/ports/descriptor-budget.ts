@@ -1,4 +1,4 @@
-import { readOpenFilesLimit } from "@mon/runtime/internal";
+import { readOpenFilesLimit } from "@mon/runtime";
 
 /** The share of the descriptors that is kept for the store, other brokers and receivers, and its bounds. */
 const reserve = { share: 1 / 8, min: 128, max: 1_024 } as const;

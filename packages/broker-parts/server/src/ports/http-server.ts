@@ -2,9 +2,10 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createSecureServer } from "node:https";
 import { Server as NetServer, type Socket } from "node:net";
 import { finished } from "node:stream/promises";
-import { isPoolBlocked } from "@mon/base/internal";
+import { isPoolBlocked } from "@mon/base/node";
 import { type AccessRefusal, audiences } from "@mon/cluster";
 import {
+  acceptsGzip,
   answerClientErrors,
   type Caller,
   guardRequests,
@@ -14,9 +15,8 @@ import {
   type Routes,
   routeOf,
 } from "@mon/rpc";
-import { acceptsGzip } from "@mon/rpc/internal";
 import type { Logger } from "@mon/runtime";
-import { alignedInterval } from "@mon/runtime/internal";
+import { alignedInterval } from "@mon/runtime";
 import { isWrite } from "../rejections/failed-writes.ts";
 import { attemptOf, operationOf } from "../rejections/write-attempt.ts";
 import {

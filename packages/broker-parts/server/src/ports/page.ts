@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname, join, relative, sep } from "node:path";
-import { sendBody } from "@mon/rpc/internal";
+import { sendBody } from "@mon/rpc";
 
 const contentTypes: Record<string, string> = {
   ".html": "text/html; charset=utf-8",

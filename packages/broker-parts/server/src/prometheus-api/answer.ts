@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { nextQueryTurn } from "@mon/base/internal";
-import { ApiError, ended, type RunningQuery } from "@mon/query-node/internal";
+import { nextQueryTurn } from "@mon/base/node";
+import { ApiError, ended, type RunningQuery } from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
-import { gzipBytesMin, sendBody } from "@mon/rpc/internal";
+import { gzipBytesMin, sendBody } from "@mon/rpc";
 import { completeness } from "../services/completeness.ts";
 import type { Answer, Endpoint, EndpointDeps } from "./endpoint.ts";
 import { endpoints } from "./endpoints.ts";

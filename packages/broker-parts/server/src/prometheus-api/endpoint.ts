@@ -1,5 +1,4 @@
-import type { ResultCache } from "@mon/query-node";
-import type { Attempt } from "@mon/query-node/internal";
+import type { Attempt, ResultCache } from "@mon/query-node";
 import type { MetricDescriptions } from "../metric-metadata/metric-descriptions.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import type { Parameters } from "./parameters.ts";

@@ -1,25 +1,9 @@
-import { nextQueryTurn } from "@mon/base/internal";
-import {
-  type Expression,
-  explain,
-  format,
-  hostLabels,
-  hostMatchers,
-  parse,
-  type QueryRange,
-  typeOf,
-} from "@mon/promql";
-import { ApiError } from "@mon/query-node/internal";
-import { HostSeriesSource, parseSelectors } from "@mon/query-node/internal-engine";
-import {
-  type HostSeries,
-  type Label,
-  type Matcher,
-  type MetricEntry,
-  noInstance,
-  type TimeRange,
-} from "@mon/store";
-import { checksumPart, partLabel, wholeSeriesOf } from "@mon/store/internal";
+import { nextQueryTurn } from "@mon/base/node";
+import { type Expression, format, parse, type QueryRange } from "@mon/promql";
+import { explain, hostLabels, hostMatchers, typeOf } from "@mon/promql/internal";
+import { ApiError, HostSeriesSource, parseSelectors } from "@mon/query-node";
+import type { HostSeries, Label, Matcher, MetricEntry, TimeRange } from "@mon/store";
+import { checksumPart, noInstance, partLabel, wholeSeriesOf } from "@mon/store/internal";
 import { countSeries, tsdbStatus } from "../usage/tsdb-status.ts";
 import { type Answer, type Call, type Endpoint, truncated } from "./endpoint.ts";
 import { describedAmong, metadataText } from "./metadata-answer.ts";

@@ -1,6 +1,6 @@
 /** Re-exports everything that needs the PromQL engine. It is loaded once a broker serves, so that the broker starts faster. */
 
-export { evaluateTask } from "@mon/query-node/internal-engine";
+export { evaluateTask } from "@mon/query-node";
 export { findChanges } from "../changes/change-call.ts";
 export { answerClean, answerDelete } from "../delete/delete-answer.ts";
 export { deleteCall } from "../delete/delete-call.ts";

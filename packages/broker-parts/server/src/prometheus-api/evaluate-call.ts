@@ -1,17 +1,19 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { nextQueryTurn } from "@mon/base/internal";
-import { parse, type SeriesValues, typeOf } from "@mon/promql";
-import { maskIntervals } from "@mon/promql/internal-intervals";
+import { nextQueryTurn } from "@mon/base/node";
+import { parse, type SeriesValues } from "@mon/promql";
+import { maskIntervals, typeOf } from "@mon/promql/internal";
 import type { EvaluatedSeriesSchema, EvaluateRequest, EvaluateResponseSchema } from "@mon/proto";
-import { ApiError, ReplicaReads, runnerOf } from "@mon/query-node/internal";
 import {
+  ApiError,
   type ChartSummary,
   evaluateTask,
   type PromqlInput,
+  ReplicaReads,
+  runnerOf,
   storedSeriesOf,
   type Task,
   withPercentiles,
-} from "@mon/query-node/internal-engine";
+} from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
 import { completeness } from "../services/completeness.ts";
 import type { QueryDeps } from "../services/query-deps.ts";

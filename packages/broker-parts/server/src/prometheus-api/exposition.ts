@@ -1,5 +1,5 @@
 /** How series are written in Prometheus's text format and in OpenMetrics. */
-import { isLabelName } from "@mon/promql";
+import { isLabelName } from "@mon/promql/internal";
 
 /**
  * How to write names that the classic syntax does not allow.

@@ -1,7 +1,7 @@
 /** VictoriaMetrics's parameters `extra_label` and `extra_filters[]`, with which a proxy such as vmauth limits what a caller reads. */
-import { type Expression, format, type LabelMatcher, parse, type VectorSelector } from "@mon/promql";
-import { ApiError } from "@mon/query-node/internal";
-import { parseSelectors } from "@mon/query-node/internal-engine";
+import { type Expression, format, type LabelMatcher, parse } from "@mon/promql";
+import type { VectorSelector } from "@mon/promql/internal";
+import { ApiError, parseSelectors } from "@mon/query-node";
 
 /** A series passes if it meets all matchers of any alternative. */
 export type ExtraFilters = readonly (readonly LabelMatcher[])[];

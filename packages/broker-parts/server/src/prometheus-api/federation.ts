@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { nextQueryTurn } from "@mon/base/internal";
-import { formatNumber, isLabelName, Labels, type SeriesSamples } from "@mon/promql";
+import { nextQueryTurn } from "@mon/base/node";
+import { Labels, type SeriesSamples } from "@mon/promql";
 import { histogramAt } from "@mon/promql/histograms";
-import { ApiError, runnerOf } from "@mon/query-node/internal";
-import { HostSeriesSource, parseSelectors } from "@mon/query-node/internal-engine";
+import { formatNumber, isLabelName } from "@mon/promql/internal";
+import { ApiError, HostSeriesSource, parseSelectors, runnerOf } from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
 import { bitsAt, staleBits } from "../export/format.ts";
 import type { PrometheusRoutesDeps } from "./endpoint.ts";

@@ -1,6 +1,5 @@
 import { StoreSource } from "@mon/query";
-import { openSeries } from "@mon/query-node";
-import { QueryRunner } from "@mon/query-node/internal";
+import { openSeries, QueryRunner } from "@mon/query-node";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 

@@ -1,6 +1,6 @@
 /** Helpers for the long-running streaming calls that read series. */
 import { Code, ConnectError } from "@connectrpc/connect";
-import { ApiError, type ApiErrorType } from "@mon/query-node/internal";
+import { ApiError, type ApiErrorType } from "@mon/query-node";
 
 /** How often an empty message shows that the call is still running. */
 export const progressMs = 500;

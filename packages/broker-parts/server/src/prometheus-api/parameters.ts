@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { ByteBudget } from "@mon/intake";
-import { parseDuration } from "@mon/promql";
-import { ApiError } from "@mon/query-node/internal";
+import { parseDuration } from "@mon/promql/internal";
+import { ApiError } from "@mon/query-node";
 import { isOutOfRoom, mediaTypeOf, Reservation, readBody } from "@mon/rpc";
 import { type ExtraFilters, extraFiltersOf, filteredQuery, filteredSelectors } from "./extra-filters.ts";
 

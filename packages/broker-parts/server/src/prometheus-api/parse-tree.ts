@@ -1,4 +1,5 @@
-import type { Expression, LabelMatcher, Matching, TimeShift } from "@mon/promql";
+import type { Expression, LabelMatcher } from "@mon/promql";
+import type { Matching, TimeShift } from "@mon/promql/internal";
 import { operatorText } from "@mon/promql/internal";
 
 /** A syntax tree as Prometheus's `parse_query` answers it. */

@@ -1,5 +1,4 @@
-import { ResultCache } from "@mon/query-node";
-import { runnerOf } from "@mon/query-node/internal";
+import { ResultCache, runnerOf } from "@mon/query-node";
 import type { Route, Routes } from "@mon/rpc";
 import type { Endpoint, PrometheusRoutesDeps } from "./endpoint.ts";
 

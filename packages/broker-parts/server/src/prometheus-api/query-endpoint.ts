@@ -1,6 +1,5 @@
 import type { QueryRange } from "@mon/promql";
-import { ReplicaReads } from "@mon/query-node/internal";
-import { evaluateTask, lookUpRange, storedSeriesOf } from "@mon/query-node/internal-engine";
+import { evaluateTask, lookUpRange, ReplicaReads, storedSeriesOf } from "@mon/query-node";
 import { type Answer, type Call, truncated } from "./endpoint.ts";
 import { statsOf, withStats } from "./query-stats.ts";
 

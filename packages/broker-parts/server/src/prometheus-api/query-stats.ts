@@ -1,4 +1,4 @@
-import type { RunningQuery } from "@mon/query-node/internal";
+import type { RunningQuery } from "@mon/query-node";
 
 /** The bytes of a sample in memory, by which the peak of a query's memory is converted to samples. */
 const sampleBytes = 16;

@@ -1,5 +1,4 @@
-import { openSeries, type StoredSeries } from "@mon/query-node";
-import { ApiError } from "@mon/query-node/internal";
+import { ApiError, openSeries, type StoredSeries } from "@mon/query-node";
 import type { QueryDeps } from "../services/query-deps.ts";
 
 /** What a route of another package needs to read series as this API does. */

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { constants, createGzip, type Gzip } from "node:zlib";
-import type { ApiError } from "@mon/query-node/internal";
-import { acceptsGzip, gzipOptions } from "@mon/rpc/internal";
+import type { ApiError } from "@mon/query-node";
+import { acceptsGzip, gzipOptions } from "@mon/rpc";
 
 /** How long a client may take to read the final error message of a failed response. */
 const abortMsMax = 5_000;

@@ -1,16 +1,17 @@
 import { type Client, Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
-import { type QueryActivity, QueryActivityPeerService, type QueryActivityService } from "@mon/proto";
-import type { QueryRunner } from "@mon/query-node/internal";
-import { connectionKey } from "@mon/rpc";
+import type { QueryActivity, QueryActivityService } from "@mon/proto";
+import { QueryActivityPeerService } from "@mon/proto/internal";
+import type { QueryRunner } from "@mon/query-node";
 import {
   callPeers,
+  connectionKey,
   describePeerFailure,
   type MemberGate,
   type PeerCluster,
   type Peers,
   peersOf,
   servePeers,
-} from "@mon/rpc/internal";
+} from "@mon/rpc";
 import { addGauges } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { QueryList, QueryLog } from "./query-log.ts";

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { ConnectError } from "@connectrpc/connect";
 import { type ListQueriesResponse, type QueryActivity, QueryActivitySchema, QueryState } from "@mon/proto";
-import type { RunningQuery } from "@mon/query-node/internal";
+import type { RunningQuery } from "@mon/query-node";
 
 export type QueryList = Pick<ListQueriesResponse, "running" | "recent" | "missing">;
 

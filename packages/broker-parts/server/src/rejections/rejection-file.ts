@@ -1,6 +1,6 @@
 import type { RejectionLog } from "@mon/intake";
 import type { Logger } from "@mon/runtime";
-import { JsonFile } from "@mon/runtime/internal";
+import { JsonFile } from "@mon/runtime";
 import { z } from "zod";
 
 /** Dependencies of {@link RejectionFile}. */

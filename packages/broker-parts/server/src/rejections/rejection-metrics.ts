@@ -1,6 +1,6 @@
 import type { RejectionEntry, RejectionLog } from "@mon/intake";
 import { addCounters } from "@mon/runtime";
-import { adviceFor } from "@mon/store/internal-rejections";
+import { adviceFor } from "@mon/store/internal";
 import { Gauge, type Registry } from "prom-client";
 import { rejectionsMetric } from "../observe/protocol-metrics.ts";
 

@@ -1,8 +1,8 @@
 import { getHeapStatistics } from "node:v8";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
-import type { Clock } from "@mon/base";
-import type { HaFacts } from "@mon/cluster/internal-ha";
+import type { Clock } from "@mon/base/internal";
+import type { HaFacts } from "@mon/cluster";
 import type { ByteBudget, Intake, RejectionEntry } from "@mon/intake";
 import {
   type AdminService,
@@ -12,9 +12,9 @@ import {
   type StoreServerSchema,
 } from "@mon/proto";
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
-import { memoryLimitBytes } from "@mon/runtime";
-import { residentMemoryBytes } from "@mon/runtime/internal";
-import type { CompleteStore, StatsReporter, StoreStats } from "@mon/store";
+import { memoryLimitBytes, residentMemoryBytes } from "@mon/runtime";
+import type { StoreStats } from "@mon/store";
+import type { CompleteStore, StatsReporter } from "@mon/store/internal";
 import { unlistedHostsRequest } from "@mon/store/internal";
 import type { AlertFacts, LimitedHostFacts, MemoryFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";

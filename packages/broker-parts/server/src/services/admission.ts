@@ -1,5 +1,5 @@
 import type { ByteBudget, Outcome } from "@mon/intake";
-import { OverloadError } from "@mon/intake/internal";
+import { OverloadError } from "@mon/intake";
 
 /** How long a batch waits for room before it is refused, in milliseconds. */
 const waitMsMax = 5_000;

@@ -1,7 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { FleetResourcesSchema, FleetService } from "@mon/proto";
-import { type HostEntry, hostsWithoutRuleIds, type TimeRange } from "@mon/store";
+import type { HostEntry, TimeRange } from "@mon/store";
+import { hostsWithoutRuleIds } from "@mon/store/internal";
 import { completeness } from "./completeness.ts";
 import { callOf, runQuery } from "./guarded-query.ts";
 import type { HostDetails } from "./host-details.ts";

@@ -1,6 +1,6 @@
 import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
 import { QueryError } from "@mon/query";
-import { ApiError, type QueryCall, type RunningQuery, runnerOf } from "@mon/query-node/internal";
+import { ApiError, type QueryCall, type RunningQuery, runnerOf } from "@mon/query-node";
 import { connectionKey } from "@mon/rpc";
 import { StoreError } from "@mon/store";
 import type { QueryDeps } from "./query-deps.ts";

@@ -1,4 +1,4 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { queryRange, type SeriesSamples } from "@mon/promql";
 import { hostResourceQueries } from "@mon/promql/host-resources";
 import type { QueryView } from "@mon/query";

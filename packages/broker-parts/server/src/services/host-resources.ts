@@ -1,6 +1,7 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { type Labels, PromqlError, type QueryOptions, queryInstant, type VectorSample } from "@mon/promql";
-import { hostResourceGauges, hostResourceQueries, mountPointLabels } from "@mon/promql/host-resources";
+import { hostResourceQueries } from "@mon/promql/host-resources";
+import { hostResourceGauges, mountPointLabels } from "@mon/promql/internal";
 import { QueryError, type QueryView } from "@mon/query";
 import type { TimeRange } from "@mon/store";
 import { HostsSource, hostLabel } from "./hosts-source.ts";

@@ -1,7 +1,8 @@
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { Labels, type SelectRequest, type SeriesSamples, type SeriesSource } from "@mon/promql";
 import { type LatestRequest, type QueryView, queryLatest } from "@mon/query";
-import { compileMatchers, type HostLatest, type LatestSample, type Series } from "@mon/store";
+import { compileMatchers, type HostLatest, type Series } from "@mon/store";
+import type { LatestSample } from "@mon/store/internal";
 
 /** A temporary label that carries the host id through PromQL, which does not expose it otherwise. */
 export const hostLabel = "mon_host_id";

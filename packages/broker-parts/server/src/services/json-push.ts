@@ -8,7 +8,7 @@ import {
   ReportSchema,
   SampleSchema,
 } from "@mon/proto";
-import { JsonReader } from "@mon/proto/check";
+import { JsonReader } from "@mon/proto/internal";
 import { type PushBatch, PushBatchSchema } from "@mon/proto/wire";
 import { double, enumeration, instant, readScalar, type Scalar, text, unsigned } from "./json-scalar.ts";
 

@@ -1,6 +1,6 @@
 import type { DescEnum } from "@bufbuild/protobuf";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { type Instant, instantFromRfc3339, type JsonReader, shownText } from "@mon/proto/check";
+import { InvalidInputError } from "@mon/base/internal";
+import { type Instant, instantFromRfc3339, type JsonReader, shownText } from "@mon/proto/internal";
 
 /** A parser for one type of scalar JSON value. */
 export interface Scalar<T> {

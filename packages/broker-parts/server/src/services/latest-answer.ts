@@ -1,8 +1,9 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import { HostLatestSchema, type QueryLatestResponse, QueryLatestResponseSchema } from "@mon/proto";
 import { sampleMessage } from "@mon/rpc";
-import type { HostLatest, LatestSample } from "@mon/store";
+import type { HostLatest } from "@mon/store";
+import type { LatestSample } from "@mon/store/internal";
 
 /** Samples that are converted in one turn of the event loop, a few milliseconds. */
 const samplesPerTurn = 1_000;

@@ -1,4 +1,4 @@
-import { OverloadError, type RequestGate } from "@mon/intake/internal";
+import { OverloadError, type RequestGate } from "@mon/intake";
 import { addCounter, addGauge } from "@mon/runtime";
 import type { Registry } from "prom-client";
 

@@ -1,7 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { Backoff } from "@mon/base";
+import { Backoff } from "@mon/base/internal";
 import type { Logger } from "@mon/runtime";
-import { type MetadataAppender, StoreError } from "@mon/store";
+import { StoreError } from "@mon/store";
+import type { MetadataAppender } from "@mon/store/internal";
 
 /** The metadata that a host sends when it registers. */
 type Metadata = Readonly<Record<string, string>>;

@@ -2,8 +2,8 @@ import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { Clock } from "@mon/base";
-import { bootIdHeader } from "@mon/clock-check/internal";
+import type { Clock } from "@mon/base/internal";
+import { bootIdHeader } from "@mon/clock-check";
 import type { ByteBudget, CheckedSender, Intake, ProtocolIntake, Sender, TimeJudge } from "@mon/intake";
 import {
   type HeartbeatRequest,

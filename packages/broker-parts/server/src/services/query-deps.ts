@@ -1,6 +1,6 @@
-import type { Clock } from "@mon/base";
+import type { Clock } from "@mon/base/internal";
 import type { QuerySource } from "@mon/query";
-import type { QueryRunner } from "@mon/query-node/internal";
+import type { QueryRunner } from "@mon/query-node";
 import type { ConcurrencyLimiter, WatchHub } from "@mon/rpc";
 import type { Liveness } from "./liveness.ts";
 

@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
+import type { Aggregation } from "@mon/promql/internal";
 import {
   Aggregation as AggregationMessage,
   type Matcher as MatcherMessage,
@@ -9,11 +10,11 @@ import {
   type QueryService,
   SeriesValuesSchema,
 } from "@mon/proto";
-import { type Aggregation, listMetrics, queryLatest, queryRange, type SeriesSlice } from "@mon/query";
-import { type RunningQuery, runnerOf } from "@mon/query-node/internal";
+import { listMetrics, queryLatest, queryRange, type SeriesSlice } from "@mon/query";
+import { type RunningQuery, runnerOf } from "@mon/query-node";
 import { ConcurrencyLimiter, matchersOf, stopping } from "@mon/rpc";
-import { type HostLatest, hostsWithoutRuleIds, type Matcher } from "@mon/store";
-import { isHistogramPart, unlistedHostsRequest } from "@mon/store/internal";
+import type { HostLatest, Matcher } from "@mon/store";
+import { hostsWithoutRuleIds, isHistogramPart, unlistedHostsRequest } from "@mon/store/internal";
 import { completeness } from "./completeness.ts";
 import { beginQuery, callError, callOf, runQuery } from "./guarded-query.ts";
 import { latestAnswer } from "./latest-answer.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as delay, setImmediate } from "node:timers/promises";
-import type { UsageReader } from "@mon/store";
+import type { UsageReader } from "@mon/store/internal";
 import type { MemoryFacts } from "../health/facts.ts";
 import { type ForecastRules, RetentionForecast } from "./retention-forecast.ts";
 

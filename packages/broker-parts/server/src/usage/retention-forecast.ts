@@ -1,5 +1,6 @@
 import type { RetentionRule } from "@mon/config";
-import type { Series, SeriesRetention } from "@mon/store";
+import type { Series } from "@mon/store";
+import type { SeriesRetention } from "@mon/store/internal";
 import { isListed } from "@mon/store/internal";
 
 /** The configured retention. */

@@ -1,14 +1,15 @@
-import { hostLabels, type Labels } from "@mon/promql";
-import { InstancePlaces, matchersForValues, SeriesSelection } from "@mon/query-node/internal-engine";
+import type { Labels } from "@mon/promql";
+import { hostLabels } from "@mon/promql/internal";
+import { InstancePlaces, matchersForValues, SeriesSelection } from "@mon/query-node";
+import type { Matcher, Series, TimeRange } from "@mon/store";
 import {
+  isPastRuleHost,
   LabelTally,
-  type Matcher,
+  partLabel,
   type QueryShortcuts,
-  type Series,
   type SeriesLister,
-  type TimeRange,
-} from "@mon/store";
-import { isPastRuleHost, partLabel, wholeSeriesOf } from "@mon/store/internal";
+  wholeSeriesOf,
+} from "@mon/store/internal";
 import { largestOf } from "./largest.ts";
 
 /** Which series to count. */

@@ -1,11 +1,10 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextQueryTurn } from "@mon/base/node";
 import type { GetUsageRequest, GetUsageResponseSchema } from "@mon/proto";
-import { runnerOf, timedOut } from "@mon/query-node/internal";
-import { parseSelectors, SeriesSelection } from "@mon/query-node/internal-engine";
+import { parseSelectors, runnerOf, SeriesSelection, timedOut } from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
-import type { HostUsage, UsageSelector } from "@mon/store";
+import type { HostUsage, UsageSelector } from "@mon/store/internal";
 import { callError } from "../prometheus-api/long-call.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import { type ForecastRules, RetentionForecast } from "./retention-forecast.ts";

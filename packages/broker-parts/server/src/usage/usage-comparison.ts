@@ -1,4 +1,5 @@
-import type { HostUsage, Matcher, SeriesLister } from "@mon/store";
+import type { Matcher } from "@mon/store";
+import type { HostUsage, SeriesLister } from "@mon/store/internal";
 
 /** A series counts at a time if it has a sample in this period before it. */
 const activeMs = 600_000;

@@ -1,8 +1,8 @@
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import type { UsageService } from "@mon/proto";
+import type { MemberGate } from "@mon/rpc";
 import { connectionKey } from "@mon/rpc";
-import type { MemberGate } from "@mon/rpc/internal";
-import type { UsageReader } from "@mon/store";
+import type { UsageReader } from "@mon/store/internal";
 import type { LimitedHostFacts } from "../health/facts.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import { LimitCauses, type LimitCausesDeps, limitedHostsMax } from "./limit-causes.ts";

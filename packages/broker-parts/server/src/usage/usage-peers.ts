@@ -2,23 +2,19 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Client, ConnectRouter } from "@connectrpc/connect";
 import { ConnectError } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
-import { type ListUsageResponseSchema, UsagePeerService } from "@mon/proto";
-import { matcherMessages, matchersOf } from "@mon/rpc";
+import { type ListUsageResponseSchema, UsagePeerService } from "@mon/proto/internal";
 import {
   callPeers,
   type MemberGate,
+  matcherMessages,
+  matchersOf,
   type PeerCluster,
   type Peers,
   peersOf,
   servePeers,
-} from "@mon/rpc/internal";
-import {
-  decodeSamples,
-  encodeSamples,
-  type HostUsage,
-  type SeriesUsage,
-  type UsageSelector,
-} from "@mon/store";
+} from "@mon/rpc";
+import { decodeSamples } from "@mon/store";
+import { encodeSamples, type HostUsage, type SeriesUsage, type UsageSelector } from "@mon/store/internal";
 import type { LimitedHostFacts } from "../health/facts.ts";
 
 /** What usage needs of the cluster that the broker is a member of. */

@@ -1,11 +1,13 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type GetUsageResponseSchema, UsageOrder } from "@mon/proto";
-import { type HostUsage, noInstance, seriesKey } from "@mon/store";
+import { seriesKey } from "@mon/store";
 import {
   checksumPart,
+  type HostUsage,
   isHistogramPart,
   isListed,
   isUnlistedHost,
+  noInstance,
   partNameOf,
   wholeSeriesKey,
   withoutPartLabel,

@@ -6,8 +6,8 @@ import {
   AlertsFsm,
   encodeAlertsCommand,
   type Silence,
-} from "@mon/alerts/agreed";
-import { InvalidInputError } from "@mon/base/internal-errors";
+} from "@mon/alerts/internal";
+import { InvalidInputError } from "@mon/base/internal";
 import type { Collection, SharedPart } from "../part.ts";
 
 type Command = AlertsCommand<AlertsChange | AcknowledgementChange>;

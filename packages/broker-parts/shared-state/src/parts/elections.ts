@@ -1,4 +1,4 @@
-import { type Claim, decodeClaims, ElectionsFsm, encodeClaims } from "@mon/cluster/internal-ha";
+import { type Claim, decodeClaims, ElectionsFsm, encodeClaims } from "@mon/cluster";
 import type { Collection, SharedPart } from "../part.ts";
 
 /** Backups omit the elections, because a restored broker should elect the replicas that write to it now. */

@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { safeDefaultsSince } from "@mon/cluster/internal";
+import { InvalidInputError } from "@mon/base/internal";
+import { safeDefaultsSince } from "@mon/cluster";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import * as z from "zod";
 import type { Collection, PartOutcome, SharedPart } from "../part.ts";

@@ -1,11 +1,6 @@
-import { InvalidInputError } from "@mon/base/internal-errors";
-import {
-  decodeHostsCommand,
-  encodeHostsCommand,
-  type HostRecord,
-  type HostsCommand,
-  HostsFsm,
-} from "@mon/hostmgr/hosts";
+import { InvalidInputError } from "@mon/base/internal";
+import { encodeHostsCommand, type HostRecord, type HostsCommand, HostsFsm } from "@mon/hostmgr/hosts";
+import { decodeHostsCommand } from "@mon/hostmgr/internal";
 import type { Collection, SharedPart } from "../part.ts";
 
 export type HostRecords = Pick<HostsFsm, "record" | "records">;

@@ -1,6 +1,5 @@
-import { asNewerVersion } from "@mon/base";
-import { InvalidInputError } from "@mon/base/internal-errors";
-import { safeDefaultsSince } from "@mon/cluster/internal";
+import { asNewerVersion, InvalidInputError } from "@mon/base/internal";
+import { safeDefaultsSince } from "@mon/cluster";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import type { Collection, PartOutcome, SharedPart } from "../part.ts";
 

@@ -9,15 +9,14 @@ import {
   scheduledFiles,
   scheduledName,
 } from "@mon/backup-storage";
-import type { PartitionExporter } from "@mon/store";
 import {
   BackupError,
   type BackupSource,
   type BackupSummary,
   type CreateBackupOptions,
 } from "@mon/store/backup";
-import { distinctReasons } from "@mon/store/internal";
-import { createIncrementalBackup, decodeRecords, summaryOf } from "@mon/store/internal-backup";
+import type { PartitionExporter } from "@mon/store/internal";
+import { createIncrementalBackup, decodeRecords, distinctReasons, summaryOf } from "@mon/store/internal";
 import {
   originOfPart,
   type PartCheck,

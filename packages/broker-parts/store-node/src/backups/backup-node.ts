@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
-import { ringIdOf } from "@mon/backup-storage/internal";
-import { monotonicNow } from "@mon/base";
+import { ringIdOf } from "@mon/backup-storage";
+import { monotonicNow } from "@mon/base/internal";
 import type { ClusterState } from "@mon/cluster";
 import {
   BackupPeerService,
@@ -16,7 +16,7 @@ import {
   type PeerFailure,
   peersOf,
   servePeers,
-} from "@mon/rpc/internal";
+} from "@mon/rpc";
 import { Recurring } from "@mon/runtime";
 import {
   type BackupCoverage,

@@ -5,7 +5,7 @@ import {
   scheduledFiles,
 } from "@mon/backup-storage";
 import { BackupError } from "@mon/store/backup";
-import { isPartIntact, type ListedPart, readPartList } from "@mon/store/internal-backup";
+import { isPartIntact, type ListedPart, readPartList } from "@mon/store/internal";
 
 /** Each part is read again within this time, even if backups are kept for longer. */
 const verifyEveryMs = 7 * 86_400_000;

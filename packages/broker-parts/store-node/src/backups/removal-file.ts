@@ -1,6 +1,6 @@
 import { readFile, rm } from "node:fs/promises";
 import { resolve } from "node:path";
-import { durableWriter } from "@mon/runtime/internal";
+import { durableWriter } from "@mon/runtime";
 import * as z from "zod";
 import type { RecordStorage } from "../grace/record-storage.ts";
 

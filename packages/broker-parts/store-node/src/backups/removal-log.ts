@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import type { BackupRemovals, RecordedDelete, RecordedRetention } from "@mon/backup-storage/internal";
+import type { BackupRemovals, RecordedDelete, RecordedRetention } from "@mon/backup-storage";
 import type { Logger } from "@mon/runtime";
 import type { Deletion } from "@mon/store";
 import type { RecordStorage } from "../grace/record-storage.ts";

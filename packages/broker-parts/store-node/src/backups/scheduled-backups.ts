@@ -1,8 +1,8 @@
 import { type BackupStorage, membershipOf } from "@mon/backup-storage";
-import { backoffMs, type Clock, monotonicNow, type Timer } from "@mon/base";
+import { backoffMs, type Clock, monotonicNow, type Timer } from "@mon/base/internal";
 import type { Logger } from "@mon/runtime";
-import type { PartitionExporter } from "@mon/store";
 import { type BackupSource, createBackup } from "@mon/store/backup";
+import type { PartitionExporter } from "@mon/store/internal";
 import { Counter, Gauge, type Registry } from "prom-client";
 import { type AddedBackup, BackupDirectory, type BackupFacts } from "./backup-directory.ts";
 import type { SavedState } from "./backup-documents.ts";

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@mon/base";
+import type { Clock, Timer } from "@mon/base/internal";
 import type { PlainReport } from "@mon/intake";
 import { addCounters, addGauges, type Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";

@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
 import type { AdminService, PendingRetentionSchema } from "@mon/proto";
-import type { MemberGate } from "@mon/rpc/internal";
+import type { MemberGate } from "@mon/rpc";
 import { addGauge, type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { type GraceCluster, GracePeers } from "./grace-peers.ts";

@@ -1,7 +1,7 @@
 import type { ConnectRouter } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
-import { RetentionPeerService } from "@mon/proto";
-import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
+import { RetentionPeerService } from "@mon/proto/internal";
+import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc";
 import type { GracePeriod } from "./grace-period.ts";
 import { encodeRecord } from "./record.ts";
 

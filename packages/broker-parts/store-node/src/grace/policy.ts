@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatDuration, type RetentionRule } from "@mon/config";
 import { matchesGlob } from "@mon/intake";
-import { SeriesRetention } from "@mon/store";
+import { SeriesRetention } from "@mon/store/internal";
 import { areDisjoint, contains, selectorsOf, type Term, termsOf } from "./selector.ts";
 
 /** The keys that say how long a store keeps data. */

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { durableWriter } from "@mon/runtime/internal";
+import { durableWriter } from "@mon/runtime";
 
 /** Where encoded records, such as those of the retention, are kept. The methods reject when it cannot be read or written. */
 export interface RecordStorage {

@@ -1,6 +1,7 @@
 import type { RetentionRule } from "@mon/config";
-import { hostMatchers, parseSelector } from "@mon/promql/internal-selector";
-import { type Condition, compileMatchers, type Matcher } from "@mon/store";
+import { hostMatchers, parseSelector } from "@mon/promql/internal";
+import { compileMatchers, type Matcher } from "@mon/store";
+import type { Condition } from "@mon/store/internal";
 import { compileShortMatchers } from "@mon/store/internal";
 
 /** A matcher of a rule's selector, on the labels that PromQL shows. */

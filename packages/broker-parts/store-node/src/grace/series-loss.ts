@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { baseRuleHostId, type HostSeries, type Series, type SeriesUsage, seriesKey } from "@mon/store";
-import { withoutPartLabel } from "@mon/store/internal";
+import { type HostSeries, type Series, seriesKey } from "@mon/store";
+import { baseRuleHostId, type SeriesUsage, withoutPartLabel } from "@mon/store/internal";
 import { type RetentionPolicy, seriesRetentionOf } from "./policy.ts";
 import { oldestBlocksOf, type Survey, type SurveyedStore } from "./survey.ts";
 

@@ -1,12 +1,5 @@
-import {
-  blockMs,
-  type HostEntry,
-  type Inventory,
-  type Partition,
-  type PartitionLister,
-  type StatsReporter,
-  type UsageReader,
-} from "@mon/store";
+import { blockMs, type HostEntry, type Partition } from "@mon/store";
+import type { Inventory, PartitionLister, StatsReporter, UsageReader } from "@mon/store/internal";
 import { dataRetentionOf, hostRetentionOf, type RetentionPolicy, retentionsOf } from "./policy.ts";
 
 /** What a survey reads of a store. */

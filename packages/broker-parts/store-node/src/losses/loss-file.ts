@@ -1,9 +1,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { makeDirectory } from "@mon/base/internal";
+import { makeDirectory } from "@mon/base/node";
 import type { BrokerConfig } from "@mon/config";
 import { writeDurably } from "@mon/runtime";
-import { type Loss, MemoryStore } from "@mon/store";
+import { MemoryStore } from "@mon/store";
+import type { Loss } from "@mon/store/internal";
 import { LossLedger } from "@mon/store/internal";
 
 /** The file `losses.json`, which exists from the first loss on. It is outside the store, so that it outlasts a migration. */

@@ -3,10 +3,11 @@ import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ConnectRouter } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
-import type { MemberGate } from "@mon/rpc/internal";
+import type { MemberGate } from "@mon/rpc";
 import { type Logger, Recurring } from "@mon/runtime";
-import type { ChangeLog, CompleteStore, Partition, PartitionExporter, StoreStats } from "@mon/store";
+import type { Partition, StoreStats } from "@mon/store";
 import type { BackupSource } from "@mon/store/backup";
+import type { ChangeLog, CompleteStore, PartitionExporter } from "@mon/store/internal";
 import {
   distinctReasons,
   extentOf,

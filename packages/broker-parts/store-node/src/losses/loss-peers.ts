@@ -1,5 +1,5 @@
 import type { Client, ConnectRouter } from "@connectrpc/connect";
-import { LossPeerService } from "@mon/proto";
+import { LossPeerService } from "@mon/proto/internal";
 import {
   callPeers,
   type MemberGate,
@@ -8,7 +8,7 @@ import {
   type Peers,
   peersOf,
   servePeers,
-} from "@mon/rpc/internal";
+} from "@mon/rpc";
 import type { LossLedger } from "@mon/store/internal";
 import type { StoreStamps } from "./store-stamps.ts";
 

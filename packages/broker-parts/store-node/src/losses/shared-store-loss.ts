@@ -1,6 +1,6 @@
 import type { BrokerConfig } from "@mon/config";
-import { allTime, type Loss, StoreError } from "@mon/store";
-import { lossWithoutCopies } from "@mon/store/internal";
+import { StoreError } from "@mon/store";
+import { allTime, type Loss, lossWithoutCopies } from "@mon/store/internal";
 import { redisServersOptions } from "../redis-options.ts";
 
 /** A running broker leaves a write mark in Redis at least this often, in milliseconds. */

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { durableWriter } from "@mon/runtime/internal";
+import { durableWriter } from "@mon/runtime";
 import type { StampFile } from "./store-stamps.ts";
 
 export function stampFile(path: string): StampFile {

@@ -1,6 +1,6 @@
 import type { Client } from "@connectrpc/connect";
-import { LossPeerService } from "@mon/proto";
-import { callPeers, type Peers, peersOf } from "@mon/rpc/internal";
+import { LossPeerService } from "@mon/proto/internal";
+import { callPeers, type Peers, peersOf } from "@mon/rpc";
 import { pause } from "@mon/runtime";
 import type { LossCluster } from "./loss-peers.ts";
 import type { StampMessage, StoreStamps } from "./store-stamps.ts";

@@ -1,5 +1,6 @@
-import { Backoff } from "@mon/base";
-import type { QueuedReports, ReportQueue } from "@mon/redis-store";
+import { Backoff } from "@mon/base/internal";
+import type { ReportQueue } from "@mon/redis-store";
+import type { QueuedReports } from "@mon/redis-store/internal";
 import { type Logger, pause } from "@mon/runtime";
 import { type Fragment, StoreError, type WriteFate } from "@mon/store";
 

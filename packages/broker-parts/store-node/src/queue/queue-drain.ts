@@ -1,5 +1,5 @@
 import type { IntakeQueue } from "@mon/intake";
-import type { QueueStats } from "@mon/redis-store";
+import type { QueueStats } from "@mon/redis-store/internal";
 import type { Fragment, WriteFate } from "@mon/store";
 import { PartitionDrain, type QueueCounters, type QueueDrainDeps } from "./partition-drain.ts";
 
@@ -56,7 +56,7 @@ export class QueueDrain implements IntakeQueue {
 
   async #run(): Promise<void> {
     // The import is dynamic, so that brokers with another store do not load the Redis client.
-    const { queuePartitions } = await import("@mon/redis-store");
+    const { queuePartitions } = await import("@mon/redis-store/internal");
     this.#partitions = Array.from(
       { length: queuePartitions },
       (_, partition) => new PartitionDrain(this.#deps, partition, this.counters),

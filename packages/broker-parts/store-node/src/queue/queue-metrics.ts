@@ -1,4 +1,4 @@
-import type { QueueStats } from "@mon/redis-store";
+import type { QueueStats } from "@mon/redis-store/internal";
 import { addCounter } from "@mon/runtime";
 import { Gauge, type Registry } from "prom-client";
 import type { QueueCounters } from "./partition-drain.ts";

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import { type Clock, monotonicNow } from "@mon/base";
+import { type Clock, monotonicNow } from "@mon/base/internal";
 import type { AdminService, RestoreRequest } from "@mon/proto";
 import {
   type BrokerIdentity,
@@ -10,15 +10,16 @@ import {
   stopping,
 } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
-import { Expiry, type PartitionExporter, StoreError } from "@mon/store";
+import { StoreError } from "@mon/store";
 import {
-  type BackupCounts,
   BackupError,
   type BackupSource,
   createBackup,
   type RestoreTarget,
   restoreBackup,
 } from "@mon/store/backup";
+import type { BackupCounts } from "@mon/store/internal";
+import { Expiry, type PartitionExporter } from "@mon/store/internal";
 import {
   type BackupDocument,
   type BackupState,

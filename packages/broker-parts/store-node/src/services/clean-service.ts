@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { AdminService } from "@mon/proto";
-import type { CleanResult } from "@mon/redis-store";
+import type { CleanResult } from "@mon/redis-store/internal";
 import { StoreError } from "@mon/store";
 import type { RedisPart } from "../redis-part.ts";
 import { redisServers } from "../redis-status.ts";

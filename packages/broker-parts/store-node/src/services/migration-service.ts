@@ -1,5 +1,5 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { ConfigError } from "@mon/config";
+import { ConfigError } from "@mon/config-file/internal";
 import { MigrationError } from "@mon/migration";
 import { type AdminService, MigrationPhase } from "@mon/proto";
 import { StoreError } from "@mon/store";

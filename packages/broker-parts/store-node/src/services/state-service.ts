@@ -1,5 +1,5 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { InvalidInputError, isInvalidDocument } from "@mon/base/internal-errors";
+import { InvalidInputError, isInvalidDocument } from "@mon/base/internal";
 import type { AdminService, RestoreStateRequest } from "@mon/proto";
 import { ConcurrencyLimiter, connectionKey } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";

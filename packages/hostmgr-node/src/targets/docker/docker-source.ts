@@ -1,5 +1,6 @@
-import type { Clock } from "@mon/base";
-import type { Labels, TargetSource } from "@mon/hostmgr/targets";
+import type { Clock } from "@mon/base/internal";
+import type { Labels } from "@mon/hostmgr/internal";
+import type { TargetSource } from "@mon/hostmgr/targets";
 import { list, map, number, optional, string, stringMap, struct } from "../decode.ts";
 import { addressLabel, metaLabels } from "../labels.ts";
 import type { DockerSourceConfig } from "../source-config.ts";

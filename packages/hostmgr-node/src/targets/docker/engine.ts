@@ -1,5 +1,6 @@
-import type { Clock } from "@mon/base";
-import type { Labels, TargetGroup, TargetSource } from "@mon/hostmgr/targets";
+import type { Clock } from "@mon/base/internal";
+import type { Labels } from "@mon/hostmgr/internal";
+import type { TargetGroup, TargetSource } from "@mon/hostmgr/targets";
 import { apiSource } from "../api-source.ts";
 import { boolean, type Decoder, list, string, stringMap, struct } from "../decode.ts";
 import { metaLabels } from "../labels.ts";

@@ -1,5 +1,6 @@
-import type { Clock } from "@mon/base";
-import type { Labels, TargetGroup, TargetSource } from "@mon/hostmgr/targets";
+import type { Clock } from "@mon/base/internal";
+import type { Labels } from "@mon/hostmgr/internal";
+import type { TargetGroup, TargetSource } from "@mon/hostmgr/targets";
 import { boolean, list, number, optional, string, stringMap, struct, unknown } from "../decode.ts";
 import { addressLabel, metaLabels } from "../labels.ts";
 import type { SwarmSourceConfig } from "../source-config.ts";

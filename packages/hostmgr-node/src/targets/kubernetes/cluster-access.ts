@@ -1,6 +1,6 @@
 import path from "node:path";
-import { formatHostAndPort } from "@mon/base/address";
-import { failureText, secretText } from "@mon/http-client";
+import { formatHostAndPort } from "@mon/base/internal";
+import { failureText, secretText } from "@mon/http-client/internal";
 import type { ApiEndpoint } from "../json-api.ts";
 import type { KubernetesSourceConfig } from "../source-config.ts";
 import { readKubeconfig } from "./kubeconfig.ts";

@@ -1,4 +1,5 @@
-import type { Labels, TargetGroup } from "@mon/hostmgr/targets";
+import type { Labels } from "@mon/hostmgr/internal";
+import type { TargetGroup } from "@mon/hostmgr/targets";
 import { boolean, list, number, optional, string, stringMap, struct } from "../decode.ts";
 import { addressLabel, metaLabels } from "../labels.ts";
 import { withNamespace } from "./namespace.ts";

@@ -2,9 +2,8 @@ import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import path from "node:path";
 import { promisify } from "node:util";
-import type { Authorization, Secret } from "@mon/config-file/http";
-import { textOf } from "@mon/config-file/text";
-import { yamlValueOf } from "@mon/config-file/yaml";
+import type { Authorization, Secret } from "@mon/config-file/internal";
+import { textOf, yamlValueOf } from "@mon/config-file/internal";
 import { list, optional, string, struct, unknown } from "../decode.ts";
 import type { ApiEndpoint } from "../json-api.ts";
 

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { Clock, Timer } from "@mon/base";
+import type { Clock, Timer } from "@mon/base/internal";
 import type { TargetSink, TargetSource } from "@mon/hostmgr/targets";
 import type { KubernetesMetadata, KubernetesRole, KubernetesSourceConfig } from "../source-config.ts";
 import { errorSummary } from "../source-parts.ts";

@@ -1,4 +1,5 @@
-import type { Labels, TargetGroup } from "@mon/hostmgr/targets";
+import type { Labels } from "@mon/hostmgr/internal";
+import type { TargetGroup } from "@mon/hostmgr/targets";
 import { list, number, string, struct } from "../decode.ts";
 import { addressLabel, metaLabels } from "../labels.ts";
 import { objectLabels, type TargetResource } from "./resource.ts";

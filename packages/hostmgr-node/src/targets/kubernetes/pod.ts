@@ -1,4 +1,4 @@
-import type { Labels } from "@mon/hostmgr/targets";
+import type { Labels } from "@mon/hostmgr/internal";
 import { list, number, string, struct } from "../decode.ts";
 import { addressLabel, metaLabels } from "../labels.ts";
 import { withNamespace } from "./namespace.ts";

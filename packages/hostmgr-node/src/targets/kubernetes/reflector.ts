@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { Backoff, type Clock, sleep } from "@mon/base";
-import { decodedBody, failureText } from "@mon/http-client";
+import { Backoff, type Clock, sleep } from "@mon/base/internal";
+import { decodedBody, failureText } from "@mon/http-client/internal";
 import { list, number, string, struct, unknown } from "../decode.ts";
 import { type ApiEndpoint, JsonApi } from "../json-api.ts";
 import type { KubernetesSelector } from "../source-config.ts";

@@ -1,4 +1,5 @@
-import type { Labels, TargetGroup } from "@mon/hostmgr/targets";
+import type { Labels } from "@mon/hostmgr/internal";
+import type { TargetGroup } from "@mon/hostmgr/targets";
 import { boolean, type Decoder, list, string, stringMap, struct } from "../decode.ts";
 import { metaLabels } from "../labels.ts";
 import type { KubernetesMetadata, KubernetesRole } from "../source-config.ts";

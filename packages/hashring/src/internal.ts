@@ -3,5 +3,6 @@
  *
  * @packageDocumentation
  */
-export { unlimitedSamples } from "./broker/keys/limits.ts";
-export { valueAt } from "./changes.ts";
+
+export { bucketStart, shardKey } from "./bucket.ts";
+export { defaults } from "./parameters.ts";

@@ -1,8 +1,9 @@
 /**
- * Matches RE2 expressions within limits on their size and running time.
+ * Exports for mon's other packages. They are not part of the API, and may change in any minor release.
  *
  * @packageDocumentation
  */
+
 export {
   compileExpression,
   compileListExpression,

@@ -1,7 +1,5 @@
 /**
  * Tells invalid input from programming errors. It is not part of the API, and may change in any minor release.
- *
- * @packageDocumentation
  */
 
 /**

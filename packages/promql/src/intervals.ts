@@ -1,8 +1,6 @@
 /**
  * Grafana's variables for the step and the range of a chart. This module imports nothing, so that a browser can load it without the
  * engine. It is not part of the API.
- *
- * @packageDocumentation
  */
 
 /** The durations from which the variables follow. */

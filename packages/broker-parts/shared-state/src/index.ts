@@ -1,15 +1,8 @@
-/**
- * The state that a cluster replicates and a standalone broker keeps in files. These exports are for the other packages of mon, and may
- * change in any minor release.
- *
- * @packageDocumentation
- */
 export { additionsOf, adoptOwnFiles } from "./adoption.ts";
 export { answered } from "./answered.ts";
 export { backupOf, type CollectionBackup } from "./backup.ts";
 export { LocalLog, LocalPart } from "./local-log.ts";
-export type { AnyPart, OpenPart, PartOutcome, ReplicatedPart, SharedLog, SharedPart } from "./part.ts";
-export { readPartFile } from "./part-file.ts";
+export type { AnyPart, OpenPart, PartOutcome, ReplicatedPart, SharedLog } from "./part.ts";
 export { alertCollections, alertsPart, decodeItems, encodeItems } from "./parts/alerts.ts";
 export { boardsPart } from "./parts/boards.ts";
 export {

@@ -1,0 +1,7 @@
+/**
+ * Exports for mon's other packages. They are not part of the API, and may change in any minor release.
+ *
+ * @packageDocumentation
+ */
+
+export { LevelLogStore } from "./level-log-store.ts";

@@ -1,0 +1,11 @@
+/**
+ * Exports for mon's other packages. They are not part of the API, and may change in any minor release.
+ *
+ * @packageDocumentation
+ */
+
+export type { ConfChangeStep } from "./conf-change.ts";
+export { emptyConfState, isJoint, isMember, isVoter, sameConf } from "./conf-state.ts";
+export { type EntryType, entrySize, type LogIndex, MAX_INDEX, origin } from "./entry.ts";
+export { LogImage } from "./memory/log-image.ts";
+export { SimProcess, VirtualLoop } from "./testing/virtual-loop.ts";
