@@ -3,6 +3,7 @@ import { AlertService, AlertState, HostState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
+import { writeBody } from "../../../tools/harness/write-body.ts";
 import { AlertInbox } from "./support/alert-inbox.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 
@@ -17,6 +18,17 @@ function startReports({ monitor }: BrokerProcess, intervalMs = 500): Disposable 
     // A refused report is not repeated, because the next one follows.
     monitor.push({ reports: hostIds.map((hostId) => ({ hostId, ...report })) }).catch(() => {});
   }, intervalMs);
+}
+
+/** Sends a machine's metric for some hosts in one request of remote write. */
+async function forward({ httpUrl }: BrokerProcess, hosts: readonly string[]): Promise<void> {
+  const body = writeBody(
+    hosts.map((instance) => ({
+      labels: { __name__: "node_load1", instance, site: "east" },
+      samples: [[Date.now(), 1]],
+    })),
+  );
+  await fetch(`${httpUrl}/api/v1/write`, { method: "POST", headers: { "user-agent": "Prometheus/3" }, body });
 }
 
 async function allAre({ hosts }: BrokerProcess, state: HostState): Promise<void> {
@@ -71,6 +83,57 @@ it("ManyHostsSilent, HostDown and ManyHostsDown fire when all hosts stop, cause 
   await inbox.ends("HostDown");
   await firing("ManyHostsDown").toEqual([]);
 });
+
+it("SenderLate fires instead of HostDown while a sender is away from a cluster, and a host that it omits is down (P10, P12)", {
+  timeout,
+}, async () => {
+  await using inbox = await AlertInbox.start();
+  const ids = ["a", "b", "c"];
+  await using cluster = await BrokerCluster.start(ids, inbox.args);
+  await cluster.settled(ids);
+  let requests = 0;
+  const send = (hosts: readonly string[]) =>
+    setInterval(() => forward(cluster.broker(ids[requests++ % 3]!), hosts).catch(() => {}), 500);
+  {
+    using _sender = send(hostIds);
+    await allAre(cluster.broker("a"), HostState.HEALTHY);
+  }
+  const summary = "Prometheus at 127.0.0.1 (site=east), the sender of 12 hosts, is silent or far behind";
+  const summaries = async () =>
+    (await Promise.all(ids.map((id) => summariesOf(cluster.broker(id), "SenderLate")))).flat();
+  await expect.poll(summaries, waiting).toContain(summary);
+  await inbox.fires("SenderLate");
+  expect(await findingsOf(cluster.broker("b"))).toContain("sender_late");
+  await allAre(cluster.broker("a"), HostState.SUSPECT);
+
+  using _sender = send(hostIds.slice(1));
+  await inbox.ends("SenderLate");
+  await inbox.fires("HostDown");
+  const down = inbox.messages.flat().filter(({ labels }) => labels.alertname === "HostDown");
+  expect(new Set(down.map(({ labels }) => labels.instance))).toEqual(new Set([hostIds[0]]));
+});
+
+it.runIf(isFull)(
+  "MonHostsUnwatched fires when machines fill all places, and ends when the others fit",
+  { timeout },
+  async () => {
+    await using inbox = await AlertInbox.start();
+    const env = { NODE_OPTIONS: "--max-old-space-size=256" };
+    await using broker = await BrokerProcess.start({ args: inbox.args, preload: inbox.preload, env });
+    const machines = Array.from({ length: 8_000 }, (_, i) => `web-${i}`);
+    await forward(broker, machines);
+    await inbox.fires("MonHostsUnwatched");
+    const { summary } = (await broker.admin.status({})).findings.find(
+      ({ kind }) => kind === "hosts_unwatched",
+    )!;
+    const unwatched = Number.parseInt(summary, 10);
+    expect(summary).toContain(`limit of ${machines.length - unwatched} hosts`);
+
+    using _sender = setInterval(() => forward(broker, machines.slice(-unwatched)).catch(() => {}), 1_000);
+    for (const key of machines.slice(0, unwatched)) await broker.hosts.unregisterHost({ key, forget: true });
+    await inbox.ends("MonHostsUnwatched");
+  },
+);
 
 it.runIf(isFull)(
   "a cluster whose hosts all stop notifies without waiting for a doubt to end (P12)",

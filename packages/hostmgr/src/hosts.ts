@@ -34,3 +34,4 @@ export { HostRegistry, type HostRegistryOptions, type RegistryTransition } from 
 export { encodeHostsCommand, type HostsCommand } from "./registry/hosts-command.ts";
 export { HostsFsm } from "./registry/hosts-fsm.ts";
 export { type Outage, outagesOf } from "./silence/outage.ts";
+export type { SenderProgress, SenderQuestion } from "./silence/sender-waits.ts";

@@ -230,6 +230,7 @@ describe("services", () => {
       "mon.v1.HostPeerService/AskForSigns unary",
       "mon.v1.HostPeerService/CallDown unary",
       "mon.v1.HostPeerService/ListOwnRejections unary",
+      "mon.v1.HostPeerService/GetSenderViews unary",
       "mon.v1.HostPeerService/LookAtHost unary",
       "mon.v1.HostPeerService/TellOfHosts unary",
       "mon.v1.HostService/CancelScan unary",

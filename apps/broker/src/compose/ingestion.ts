@@ -71,8 +71,8 @@ export function composeIngestion(
       clock,
       stored,
       judge: time.clockCheck.judgeOf(undefined),
-      received: (fragments) => {
-        hosts().watch.received(fragments);
+      received: (fragments, link) => {
+        hosts().watch.received(fragments, link);
         // With a shared store, other members may inspect these fragments, but the sender's operator may check this broker.
         if (cluster !== undefined && replication === undefined) collisions.inspect(fragments);
       },

@@ -33,6 +33,8 @@ const zh: Readonly<Record<string, string | ((alert: Alert) => string)>> = {
   MonBackupMissing: "Broker {instance} 没有备份：已失败 {$count} 次",
   MonMembersDiffer: "Broker {instance} 在最近一小时内发现各 Broker 的复制状态不一致",
   MonBrokerIsolated: "Broker {instance} 无法连接其他 Broker 和主机",
+  SenderLate: "发送方 {sender} 已停止发送或严重滞后，涉及 {$count} 台主机",
+  MonHostsUnwatched: "Broker {instance} 已达到主机数上限，有 {$count} 台机器未被监控",
   ManyHostsSilent: "Broker {instance} 有 {$count} 台主机停止上报",
   MonReportsRefused: "Broker {instance} 拒绝了来自 {sender} 的写入{$advice}",
   MonSamplesRejected: "Broker {instance} 拒收了来自 {sender} 的样本{$advice}",

@@ -150,6 +150,8 @@ export const messages: Catalogue<OverviewMessages> = {
       not_a_member: "该 Broker 不是集群成员",
       host_list: "主机文件有误",
       broker_isolated: "此 Broker 与其他 Broker 和主机均已失联",
+      sender_late: "有发送方已停止发送或严重滞后",
+      hosts_unwatched: "部分机器未被监控",
       hosts_unheard: "收不到任何上报",
       hosts_mixed: "多台机器使用同一主机名",
       hosts_scraping: "Agent 的抓取配置或服务发现出现问题",

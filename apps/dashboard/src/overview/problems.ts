@@ -63,7 +63,7 @@ const LISTED_ELSEWHERE = [
 
 /** Where each kind of finding is explained. All other kinds concern the cluster. */
 const PLACES: readonly (readonly [kinds: RegExp, area: Problem["area"], to: string])[] = [
-  [/^(hosts_unheard|hosts_mixed|host_list)$/, "hosts", "/hosts"],
+  [/^(hosts_unheard|hosts_unwatched|sender_late|hosts_mixed|host_list)$/, "hosts", "/hosts"],
   [/^hosts_scraping$/, "hosts", "/targets"],
   [/^rule_file$/, "alerts", "/alerts/rules"],
   [/^alert_(delivery|routing)$/, "alerts", "/alerts/deliveries"],

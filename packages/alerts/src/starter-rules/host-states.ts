@@ -19,6 +19,13 @@ export const hostWatchRules: readonly StarterRule[] = [
     summary: `${counted("host", "hosts")} of broker {{ $labels.instance }} stopped reporting`,
     summarizes: "HostDown",
   },
+  {
+    alert: "MonHostsUnwatched",
+    expr: "mon_hosts_unwatched > 0",
+    for: "1m",
+    severity: "warning",
+    summary: `broker {{ $labels.instance }} has reached its limit of hosts, and does not watch ${counted("machine", "machines")}`,
+  },
 ];
 
 /** Rules about hosts and scrape targets that are down. */
@@ -35,6 +42,12 @@ export const hostStateRules: readonly StarterRule[] = [
     severity: "critical",
     summary: `${counted("host is", "hosts are")} down`,
     summarizes: "HostDown",
+  },
+  {
+    alert: "SenderLate",
+    expr: "mon_sender_late_hosts > 0",
+    severity: "critical",
+    summary: `{{ $labels.sender }}, the sender of ${counted("host", "hosts")}, is silent or far behind`,
   },
   {
     alert: "TargetDown",

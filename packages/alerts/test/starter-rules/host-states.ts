@@ -17,6 +17,12 @@ export const hostStateScenarios: readonly Scenario[] = [
     ],
   },
   {
+    alert: "MonHostsUnwatched",
+    series: { mon_hosts_unwatched: steady(0, 6) },
+    firesMs: minute,
+    summaries: [[1, "broker b1 has reached its limit of hosts, and does not watch 1 machine"]],
+  },
+  {
     alert: "HostDown",
     series: { mon_host_up: steady(1, 0) },
     firesMs: 0,
@@ -32,6 +38,12 @@ export const hostStateScenarios: readonly Scenario[] = [
       [6, "6 hosts are down"],
       [5000, "5000 hosts are down"],
     ],
+  },
+  {
+    alert: "SenderLate",
+    series: { 'mon_sender_late_hosts{sender="Prometheus at 127.0.0.1"}': steady(0, 20) },
+    firesMs: 0,
+    summaries: [[20, "Prometheus at 127.0.0.1, the sender of 20 hosts, is silent or far behind"]],
   },
   {
     alert: "TargetDown",

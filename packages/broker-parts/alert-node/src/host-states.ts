@@ -4,32 +4,39 @@ import { compileMatchers } from "@mon/store";
 import type { StoredSeries } from "./shared-reads.ts";
 import { withVirtualMetric } from "./virtual-metric.ts";
 
-/** Lists each host whose health is known: its id, whether it is up, and the name of its state, such as `suspect`. */
-export type HostStates = () => Iterable<readonly [instance: string, isUp: boolean, state: string]>;
+/** Lists each host whose health is known: its id, whether it is up, the name of its state, and its sender if that is late. */
+export type HostStates = () => Iterable<
+  readonly [instance: string, isUp: boolean, state: string, lateSender?: string | undefined]
+>;
 
 export const hostUpName = "mon_host_up";
+const lateHostsName = "mon_sender_late_hosts";
+/** The metrics that rules get from the host states, for the whole cluster. */
+export const hostStateNames: readonly string[] = [hostUpName, lateHostsName];
 /** A query for a time at most this long ago is answered with the current states. */
 const presentMs = 60_000;
 
 /**
- * Serves the current values of `mon_host_up` from the host states in memory, so that alerts about hosts neither wait for
+ * Serves the current values of {@link hostStateNames} from the host states in memory, so that alerts about hosts neither wait for
  * the store nor depend on it. They replace any stored values, including those that a Prometheus has scraped.
  */
 export function withHostStates(stored: StoredSeries, states: HostStates, nowMs: number): StoredSeries {
-  return withVirtualMetric(stored, hostUpName, (request) =>
-    request.lastOnly && request.untilMs >= nowMs - presentMs
-      ? selectPresent(states, request)
-      : stored.source.select(request),
-  );
+  const serve = (series: StoredSeries, name: string, select: typeof selectPresent): StoredSeries =>
+    withVirtualMetric(series, name, (request) =>
+      request.lastOnly && request.untilMs >= nowMs - presentMs
+        ? select(states, request)
+        : stored.source.select(request),
+    );
+  return serve(serve(stored, hostUpName, selectPresent), lateHostsName, selectLateSenders);
 }
 
 /** Returns whether a valid query reads the current states of hosts and nothing else. */
 export function readsOnlyHostStates(query: string): boolean {
   const needsStore = (part: Expression): boolean =>
     part.kind === "vectorSelector"
-      ? part.name !== hostUpName
+      ? !hostStateNames.includes(part.name ?? "")
       : part.kind === "matrixSelector" || part.kind === "subquery" || operandsOf(part).some(needsStore);
-  return query.includes(hostUpName) && !needsStore(parse(query));
+  return hostStateNames.some((name) => query.includes(name)) && !needsStore(parse(query));
 }
 
 /** All series share their arrays, because a typed array takes more memory than the labels of a host. */
@@ -46,5 +53,25 @@ async function* selectPresent(
     if (compiled.matchesSeries({ name: hostUpName, labels: [{ name: "instance", value: instance }] }))
       found.push({ labels: named.with("instance", instance), timestampsMs, values: isUp ? up : down });
   }
+  if (found.length > 0) yield found;
+}
+
+async function* selectLateSenders(
+  states: HostStates,
+  { matchers, untilMs }: SelectRequest,
+): AsyncGenerator<readonly SeriesSamples[]> {
+  const counts = new Map<string, number>();
+  for (const [, , , sender] of states())
+    if (sender !== undefined) counts.set(sender, (counts.get(sender) ?? 0) + 1);
+  const compiled = compileMatchers(matchers);
+  const named = Labels.empty.with("__name__", lateHostsName);
+  const timestampsMs = Float64Array.of(untilMs);
+  const found = [...counts]
+    .filter(([value]) => compiled.matchesSeries({ name: lateHostsName, labels: [{ name: "sender", value }] }))
+    .map(([sender, count]) => ({
+      labels: named.with("sender", sender),
+      timestampsMs,
+      values: Float64Array.of(count),
+    }));
   if (found.length > 0) yield found;
 }

@@ -41,8 +41,9 @@ function isStillSpreading(
   );
   const named = new Set(ready.map(({ labels }) => labels.get("instance")));
   let expected = 0;
-  for (const [instance, isUp, state] of hostStates())
-    if ((!isUp || state === "suspect") && !named.has(instance)) expected++;
+  // The suspect hosts of a late sender are another outage, and must not delay this one.
+  for (const [instance, isUp, state, lateSender] of hostStates())
+    if ((!isUp || (state === "suspect" && lateSender === undefined)) && !named.has(instance)) expected++;
   return expected > 0 && down.length + expected >= massHostsMin;
 }
 

@@ -1,7 +1,7 @@
 import { MemoryRuleStore, type RuleSample } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import type { Registry } from "prom-client";
-import { hostUpName } from "./host-states.ts";
+import { hostStateNames } from "./host-states.ts";
 
 /** How long samples are kept. The starter rules look back 40 minutes. */
 const keptMs = 3_600_000;
@@ -60,9 +60,9 @@ export async function samplesOfMetrics(
   instance: string,
 ): Promise<RuleSample[]> {
   return (await registry.getMetricsAsJSON()).flatMap(({ name, values }) => {
-    // Runtime metrics are skipped, as they are many and no rule reads them. `mon_host_up` is served for all hosts
+    // Runtime metrics are skipped, as they are many and no rule reads them. The states of hosts are served
     // elsewhere.
-    if (!name.startsWith("mon_") || name === hostUpName) return [];
+    if (!name.startsWith("mon_") || hostStateNames.includes(name)) return [];
     return values.map((sample) => {
       const metricName =
         "metricName" in sample && typeof sample.metricName === "string" ? sample.metricName : name;

@@ -193,6 +193,7 @@ function sightingMessage(sighting: HostSighting): MessageInitShape<typeof peer.H
     atMs: BigInt(atMs),
     kind: sighting.kind === undefined ? peer.HostKind.UNSPECIFIED : hostKinds.valueOf(sighting.kind),
     ...(sighting.origin && { origin: hostOrigins.valueOf(sighting.origin) }),
+    sender: sighting.sender ?? "",
   };
 }
 
@@ -208,6 +209,7 @@ function sightingOf(message: peer.HostSighting, aheadMs: number): HostSighting |
     agentVersion: agentVersion || undefined,
     kind: hostKinds.nameOf(message.kind),
     origin: hostOrigins.nameOf(message.origin),
+    sender: message.sender || undefined,
     leaseMs: Number(leaseMs) || undefined,
     atMs: Number(atMs) + aheadMs,
   };

@@ -52,6 +52,24 @@ export function addHostMetrics(
     },
   });
   new Gauge({
+    name: "mon_hosts_unwatched",
+    help: "Machines that this broker does not watch, because it has reached its limit of hosts; at most 10,000.",
+    registers: [registry],
+    collect() {
+      this.set(watch.silence.unwatched.hosts);
+    },
+  });
+  new Gauge({
+    name: "mon_sender_late_hosts",
+    help: "For each sender that is silent or far behind, the hosts whose reports are missing or old. All brokers of a cluster know the same senders.",
+    labelNames: ["sender"],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const { name, hosts } of watch.silence.lateSenders) this.set({ sender: name }, hosts.length);
+    },
+  });
+  new Gauge({
     name: "mon_host_up",
     help: "0 for each host that is down, and 1 for others whose health is known, of those that this broker watches; none with more than 10,000.",
     labelNames: ["instance"],

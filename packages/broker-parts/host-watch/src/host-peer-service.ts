@@ -7,6 +7,7 @@ import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 import { activityMessage, eventOf, hostAnswer, outcomeMessage } from "./host-event-message.ts";
 import type { HostGuards } from "./host-guards.ts";
 import { alarmMessage } from "./host-message.ts";
+import { type SenderProgressDeps, viewMessages } from "./senders/sender-progress.ts";
 
 /** Dependencies of {@link createHostPeerService}. */
 export interface HostPeerServiceDeps {
@@ -18,6 +19,7 @@ export interface HostPeerServiceDeps {
   readonly look: (key: string, signal: AbortSignal) => Promise<boolean | undefined>;
   readonly guards: Pick<HostGuards, "ownAlarm" | "forceOwn">;
   readonly rejections: Pick<Rejections, "own">;
+  readonly senderViewOf: SenderProgressDeps["viewOf"];
   readonly now: () => number;
 }
 
@@ -69,6 +71,11 @@ export function createHostPeerService(deps: HostPeerServiceDeps): ServiceImpl<ty
     callDown() {
       const { alarm, hostsDown } = guards.forceOwn();
       return { hostsDown: BigInt(hostsDown), ...(alarm !== undefined && { alarm: alarmMessage(alarm) }) };
+    },
+
+    getSenderViews({ questions }) {
+      assertCount("questions", questions);
+      return { views: viewMessages(deps.senderViewOf, questions) };
     },
 
     listOwnRejections({ hostId, summarize }) {

@@ -26,6 +26,7 @@ import { HostPeerService } from "@mon/proto/internal";
 import type { QuerySource } from "@mon/query";
 import { type MemberGate, peerMessageBytesMax, servePeers } from "@mon/rpc";
 import { type Logger, pause, Recurring } from "@mon/runtime";
+import type { SenderLink } from "@mon/intake";
 import type { Fragment } from "@mon/store";
 import type { HostLister } from "@mon/store/internal";
 import { isInternalHost } from "@mon/store/internal";
@@ -42,12 +43,14 @@ import { isHostUp } from "./host-metrics.ts";
 import { HostOwners } from "./host-owners.ts";
 import { createHostPeerService } from "./host-peer-service.ts";
 import { HostPeers } from "./host-peers.ts";
-import type { HostSilence } from "./host-silence.ts";
+import { type HostSilence, lateSenderOf, lateSendersOf } from "./host-silence.ts";
 import { ListedHosts } from "./listed-hosts.ts";
 import { ReportListener, type Shown } from "./report-listener.ts";
 import { isRequestedChange, replicateChange } from "./requested-changes.ts";
 import { Retirements } from "./retirement/retirements.ts";
 import { RhythmFile } from "./rhythm-file.ts";
+import type { SenderLog } from "./senders/sender-log.ts";
+import { senderProgress } from "./senders/sender-progress.ts";
 import { heardHostsMax, watchedHostsMax } from "./watched-hosts-max.ts";
 
 /** Where the records of hosts are committed. */
@@ -129,6 +132,7 @@ export class HostWatch {
   readonly #retirements: Retirements;
   #lag: LoopLag | undefined;
   readonly #listener: ReportListener;
+  readonly #senderViewOf: SenderLog["viewOf"] = (question) => this.#listener.senders.viewOf(question);
   #silence: { readonly atMs: number; readonly found: HostSilence } | undefined;
   #clockOffsets: ReadonlyMap<string, number> = new Map();
   #logging: Promise<void> = Promise.resolve();
@@ -178,6 +182,7 @@ export class HostWatch {
         loopLagMs: () => this.#lag?.read() ?? 0,
         canHear: deps.isReady,
         isUnscraped: deps.isUnscraped,
+        senderProgress: (questions) => senderProgress({ ...brokers, viewOf: this.#senderViewOf }, questions),
         mayRetire: (host) => this.#retirements.mayRetire(host),
         peers: () => this.#peers?.counts ?? { all: 0, reachable: 0 },
         handOver: (to, key, handover) => {
@@ -274,20 +279,33 @@ export class HostWatch {
       const nowMs = this.#deps.clock.now();
       const mixed = hosts.filter(({ profile }) => (profile?.mixedUntilMs ?? 0) > nowMs).map(({ key }) => key);
       const suspect = hosts
-        .filter(({ state, maintenance }) => state === "suspect" && maintenance === undefined)
+        .filter((host) => host.state === "suspect" && host.maintenance === undefined && !lateSenderOf(host))
         .map(({ key }) => key)
         .sort();
-      const found = { outages: outagesOf(hosts), suspect, unheardSinceMs, isolatedSinceMs, mixed };
+      const lateSenders = lateSendersOf(hosts);
+      const unwatched = { hosts: this.#monitor.stats().unwatched, hostsMax: watchedHostsMax() };
+      const found = {
+        outages: outagesOf(hosts),
+        suspect,
+        lateSenders,
+        unwatched,
+        unheardSinceMs,
+        isolatedSinceMs,
+        mixed,
+      };
       this.#silence = { atMs, found };
     }
     return this.#silence.found;
   }
 
   /** Yields whether each host is up, for alert rules. Hosts with unknown health or in maintenance are left out. */
-  *upByKey(): Generator<readonly [key: string, isUp: boolean, state: Host["state"]]> {
+  *upByKey(): Generator<
+    readonly [key: string, isUp: boolean, state: Host["state"], lateSender: string | undefined]
+  > {
     for (const host of this.#monitor.hosts) {
       const isUp = isHostUp(host);
-      if (isUp !== undefined && host.maintenance === undefined) yield [host.key, isUp, host.state];
+      if (isUp !== undefined && host.maintenance === undefined)
+        yield [host.key, isUp, host.state, lateSenderOf(host)];
     }
   }
 
@@ -303,9 +321,10 @@ export class HostWatch {
    */
   takeClockOffsets(): ReadonlyMap<string, number> {
     const offsets = new Map<string, number>();
-    for (const { key, reporting, lastHeartbeatMs } of this.#monitor.hosts) {
+    for (const { key, reporting, lastHeartbeatMs, profile } of this.#monitor.hosts) {
       if (reporting === undefined || reporting.is === "silent" || lastHeartbeatMs !== undefined) continue;
-      if (reporting.behindMs !== undefined) offsets.set(key, -reporting.behindMs);
+      if (reporting.behindMs !== undefined && profile?.sender?.isLate !== true)
+        offsets.set(key, -reporting.behindMs);
       else if ((this.#clockOffsets.get(key) ?? 0) !== 0) offsets.set(key, 0);
     }
     this.#clockOffsets = offsets;
@@ -422,8 +441,8 @@ export class HostWatch {
   }
 
   /** Records reports that have just arrived at this broker. */
-  received(reports: readonly Fragment[]): void {
-    this.#listener.received(reports);
+  received(reports: readonly Fragment[], link?: SenderLink): void {
+    this.#listener.received(reports, link);
   }
 
   /** Records imported reports, whose hosts are listed but not watched. */
@@ -459,6 +478,7 @@ export class HostWatch {
       look: (key, signal) => this.#look(key, signal),
       guards: this.guards,
       rejections: this.rejections,
+      senderViewOf: this.#senderViewOf,
     });
     servePeers(router, gate, HostPeerService, service, { readMaxBytes: peerMessageBytesMax });
   }

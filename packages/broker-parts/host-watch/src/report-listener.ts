@@ -7,15 +7,18 @@ import {
   ReportRhythm,
   strongerKind,
 } from "@mon/hostmgr/internal";
+import type { SenderLink } from "@mon/intake";
 import type { Fragment } from "@mon/store";
 import { firstSampleOf, HostRecords, isInternalHost, slotsOf } from "@mon/store/internal";
 import { beginsWithStaleMarker, FailedTargets, type LifeSign, lifeSignOf } from "./life-sign.ts";
 import { hostOriginOf, identitiesOf, inspect, isLocalName, signatureOf } from "./report-inspection.ts";
+import { Route, SenderLog } from "./senders/sender-log.ts";
 
 /** What the reports of a host have shown so far. */
 export interface Shown {
   readonly kind: HostKind;
   readonly origin?: HostOrigin | undefined;
+  readonly sender?: string | undefined;
 }
 
 /** Dependencies of {@link ReportListener}. */
@@ -25,7 +28,7 @@ export interface ReportListenerDeps {
   readonly monotonicNow: () => number;
   /** Whether other brokers watch some of the hosts, and need to know their report intervals. */
   readonly hasPeers: boolean;
-  /** Maximum number of remembered hosts. Above it, the host that was added first is evicted. */
+  /** Maximum number of remembered hosts. Above it, the host that was added first is evicted, but machines get another turn. */
   readonly hostsMax: number;
   /** Called twice a minute for a reporting host, and when `shown` changes. `oldLabels` is set for a host with only old samples. */
   readonly seen: (hostId: string, shown: Shown, oldLabels?: ReadonlyMap<string, string>) => void;
@@ -52,6 +55,8 @@ const togetherMs = 100;
 const inspection = { periodMs: 300_000, reportsMax: 16 } as const;
 /** The corresponding limits for detecting machines that share a local name. Here every report counts, whatever its signature. */
 const identification = { periodMs: 5_000, reportsMax: 8 } as const;
+/** How many machines in a row an eviction passes over. */
+const sparedMax = 8;
 const never = Number.NEGATIVE_INFINITY;
 
 /** The state of a host that reports to this broker. Times are on the monotonic clock, except for report timestamps. */
@@ -74,6 +79,9 @@ class HeardHost {
   oldMs: number = never;
   oldTimestampMs: number = never;
   failed: FailedTargets | undefined;
+  /** Set once a report has come by a call that may carry other hosts. */
+  route: Route | undefined;
+  isForwarded = false;
   /** The start of the current period of inspections, the signatures that were inspected in it, and the last report's layout. */
   inspectedMs: number = never;
   signatures: number[] = [];
@@ -95,25 +103,41 @@ class HeardHost {
  * it rate-limits sightings and reads the full content of only a few reports.
  */
 export class ReportListener {
+  readonly senders: SenderLog;
   readonly #deps: ReportListenerDeps;
   readonly #hosts = new HostRecords<HeardHost>();
 
   constructor(deps: ReportListenerDeps) {
     this.#deps = deps;
+    const { now, monotonicNow, hostsMax: sendersMax } = deps;
+    this.senders = new SenderLog({
+      now,
+      monotonicNow,
+      sendersMax,
+      routeOf: (id) => this.#hosts.get(id)?.route,
+    });
   }
 
   /** Records reports that have just arrived. Each takes O(1), apart from a few inspections per host and minute. */
-  received(reports: readonly Fragment[]): void {
+  received(reports: readonly Fragment[], link?: SenderLink): void {
     const atMs = this.#deps.now();
     const monotonicMs = this.#deps.monotonicNow();
+    const only = reports.every(({ hostId }) => hostId === reports[0]!.hostId) ? reports[0] : undefined;
+    const channel = link && this.senders.channelOf(link, only && this.#hosts.get(only.hostId)?.route);
+    let mate: Route | undefined;
     for (const report of reports) {
-      const { hostId, hostHash, timestampMs } = report;
-      const host =
-        this.#hosts.get(hostId, hostHash) ?? (isInternalHost(hostId) ? undefined : this.#add(hostId));
+      const { timestampMs } = report;
+      const host = this.#hostOf(report);
       if (host === undefined) continue;
+      if (channel !== undefined) {
+        host.route ??= new Route(host.hostId);
+        this.senders.note(channel, host.route, mate, timestampMs, atMs, monotonicMs);
+        if (host.route.isWitness) mate = host.route;
+      }
       const isFresh = atMs - timestampMs <= freshMs;
       if (monotonicMs - host.heardMs < togetherMs && !beginsWithStaleMarker(firstSampleOf(report))) {
         if (timestampMs > host.newestTimestampMs) host.newestTimestampMs = Math.min(timestampMs, atMs);
+        host.route?.lived();
         if (isFresh) this.#inspect(host, report, monotonicMs);
       } else if (isFresh || timestampMs > host.newestTimestampMs) this.#read(host, report, atMs, monotonicMs);
       else if (monotonicMs - host.oldMs >= togetherMs) this.#readOld(host, report, atMs, monotonicMs);
@@ -124,9 +148,7 @@ export class ReportListener {
   receivedHistory(reports: readonly Fragment[]): void {
     const monotonicMs = this.#deps.monotonicNow();
     for (const report of reports) {
-      const { hostId, hostHash } = report;
-      const host =
-        this.#hosts.get(hostId, hostHash) ?? (isInternalHost(hostId) ? undefined : this.#add(hostId));
+      const host = this.#hostOf(report);
       if (host === undefined || monotonicMs - host.notedMs < sightingEveryMs) continue;
       const sign = signOf(report);
       if (sign !== "alive" && sign !== "derived" && sign !== "unnamed") continue;
@@ -147,10 +169,19 @@ export class ReportListener {
       if (last !== undefined && last.atMs > oldestMs) this.#deps.heard(hostId, last);
   }
 
+  #hostOf({ hostId, hostHash }: Fragment): HeardHost | undefined {
+    return this.#hosts.get(hostId, hostHash) ?? (isInternalHost(hostId) ? undefined : this.#add(hostId));
+  }
+
   #add(hostId: string): HeardHost {
     const host = new HeardHost(hostId);
+    if (this.#hosts.size >= this.#deps.hostsMax) {
+      // Otherwise a stream of functions would displace what is known of machines and their senders.
+      for (let i = 0; i < sparedMax && this.#hosts.first!.kind === "machine"; i++)
+        this.#hosts.set(this.#hosts.first!);
+      this.#hosts.delete(this.#hosts.first!.hostId);
+    }
     this.#hosts.set(host);
-    if (this.#hosts.size > this.#deps.hostsMax) this.#hosts.delete(this.#hosts.first!.hostId);
     return host;
   }
 
@@ -159,10 +190,18 @@ export class ReportListener {
     const delayMs = atMs - timestampMs;
     const isFresh = delayMs <= freshMs;
     const sign = isFresh ? followTargets(host, report) : signOf(report);
+    if (host.route !== undefined) {
+      host.route.isWitness ||= !host.hasLocalName && (sign === "alive" || sign === "failed");
+      if (sign === "alive") host.route.lived();
+    }
     if (sign === "end") this.#deps.heard(hostId, { atMs, delayMs, isLast: true });
     else if (sign === "alive" && isFresh) {
       this.#inspect(host, report, monotonicMs);
-      if (monotonicMs - host.seenMs >= sightingEveryMs) this.#see(host, "sender", monotonicMs);
+      if (
+        monotonicMs - host.seenMs >= sightingEveryMs ||
+        (!host.isForwarded && this.#senderOf(host) !== undefined)
+      )
+        this.#see(host, "sender", monotonicMs);
     } else if (sign !== "failed" && sign !== "none" && monotonicMs - host.notedMs >= sightingEveryMs) {
       host.notedMs = monotonicMs;
       if (sign === "unnamed") this.#deps.unnamed(hostId);
@@ -200,7 +239,17 @@ export class ReportListener {
   #see(host: HeardHost, shown: HostKind, monotonicMs: number): void {
     host.kind = strongerKind(strongerKind(host.kind, shown), host.isInstance ? "instance" : shown);
     host.seenMs = monotonicMs;
-    this.#deps.seen(host.hostId, { kind: host.kind, origin: host.origin });
+    const sender = this.#senderOf(host);
+    host.isForwarded = sender !== undefined;
+    this.#deps.seen(host.hostId, {
+      kind: host.kind,
+      origin: host.origin,
+      ...(sender !== undefined && { sender }),
+    });
+  }
+
+  #senderOf({ route }: HeardHost): string | undefined {
+    return route && this.senders.senderOf(route);
   }
 
   /** Reads all series of a fresh report, unless one like it was read recently. */
@@ -223,6 +272,7 @@ export class ReportListener {
     host.signatures = host.signatures.concat(signature);
     const { bytes } = report;
     const found = inspect(bytes);
+    if (found !== undefined) host.route?.sawLabels(found.labels);
     const { kind, origin } = host;
     if (origin !== "own") host.origin = hostOriginOf(bytes) ?? origin;
     if (strongerKind(kind, found?.kind ?? kind) !== kind || host.origin !== origin)

@@ -6,7 +6,7 @@ const reservedBytes = 128 * 1024 * 1024;
 const watchedHostBytes = 8_000;
 const watchedMax = 100_000;
 
-/** Returns how many hosts fit in a heap of this size. Above the limit, the host that has been silent longest is forgotten. */
+/** Returns how many hosts fit in a heap of this size. At the limit, hosts that cannot be down give way to machines. */
 export function watchedHostsMax(heapBytes: number = getHeapStatistics().heap_size_limit): number {
   const bytes = Math.max((heapBytes - reservedBytes) / 4, heapBytes / 8);
   return Math.min(watchedMax, Math.floor(bytes / watchedHostBytes));

@@ -47,7 +47,13 @@ export type { PlainLabel, PlainReport, PlainSample } from "./plain-report.ts";
 export { prometheusLabel, prometheusName } from "./prometheus-name.ts";
 export type { ProtocolIntake, ProtocolOptions, SubmitOptions } from "./protocol-intake.ts";
 export type { Reason, Rejection } from "./reason.ts";
-export type { CheckedSender, RejectionDetail, RejectionEntry, Sender } from "./rejection-entry.ts";
+export type {
+  CheckedSender,
+  RejectionDetail,
+  RejectionEntry,
+  Sender,
+  SenderLink,
+} from "./rejection-entry.ts";
 export { RejectionLog } from "./rejection-log.ts";
 export { defaultRules, type IntakeRules, matchesGlob } from "./rules.ts";
 export type { SlotReport } from "./slots/slot-report.ts";

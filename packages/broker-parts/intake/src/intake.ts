@@ -28,6 +28,7 @@ import { LimitedSeriesLog } from "./limited-series.ts";
 import { logOutcome, logQueuedWrite } from "./log-outcome.ts";
 import type { Outcome } from "./outcome.ts";
 import type { ProtocolIntake, ProtocolOptions, SubmitOptions } from "./protocol-intake.ts";
+import type { SenderLink } from "./rejection-entry.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
 import { HostDictionaries } from "./slots/host-dictionaries.ts";
@@ -76,7 +77,7 @@ export interface IntakeDeps {
   readonly allowsColumns?: (() => boolean) | undefined;
   readonly clock: Clock;
   /** Called with newly submitted fragments, before they are written. It must not throw or retain their bytes. */
-  readonly received?: (fragments: readonly Fragment[]) => void;
+  readonly received?: (fragments: readonly Fragment[], link: SenderLink | undefined) => void;
   /** Called instead of `received` with imported fragments. */
   readonly receivedHistory?: (fragments: readonly Fragment[]) => void;
   /** Called with fragments that the store has just written. It must not throw or retain their bytes. */
@@ -346,7 +347,8 @@ export class Intake {
         }
         const outcome = this.#store(protocol, reader, batch, options);
         // The last row shows how far a host's backlog has come, and whether its series have ended.
-        if (!protocol.isHistory) this.#deps.received?.(batch.fragments.filter(hasColumns).map(lastRowOf));
+        if (!protocol.isHistory)
+          this.#deps.received?.(batch.fragments.filter(hasColumns).map(lastRowOf), options.sender?.link);
         return await outcome;
       },
     });
@@ -403,7 +405,7 @@ export class Intake {
     if (conflictCheck !== undefined)
       for (let i = 0; i < batch.fragments.length; i++)
         batch.fragments[i] = withConflictCheck(batch.fragments[i]!, conflictCheck);
-    (isHistory ? this.#deps.receivedHistory : this.#deps.received)?.(batch.fragments);
+    (isHistory ? this.#deps.receivedHistory : this.#deps.received)?.(batch.fragments, sender?.link);
     this.#instances?.noteHosts(batch.fragments);
     this.#deps.collisions?.addRejections(batch.rejections);
     return new Promise<Outcome>((resolve) => {

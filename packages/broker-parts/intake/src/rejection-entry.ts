@@ -8,8 +8,19 @@ export interface Sender {
   readonly address?: string;
 }
 
+/** One call of a program that may forward the reports of several hosts. The object identifies the call. */
+export interface SenderLink {
+  /** The program and its address, such as `Prometheus at 10.0.0.5`. Several programs may have the same. */
+  readonly name: string;
+  /** Identifies the call's connection, unless a proxy may share that between senders. */
+  readonly connection: object | undefined;
+  /** Whether the call lasts as long as its sender is connected. */
+  readonly isStream?: boolean;
+}
+
 /** A sender, and how its samples are compared with those that are stored for the same timestamps. */
-export type CheckedSender = Sender & Pick<Fragment, "conflictCheck">;
+export type CheckedSender = Sender &
+  Pick<Fragment, "conflictCheck"> & { readonly link?: SenderLink | undefined };
 
 /** What is known of a write that was refused, rejected or marked. */
 export interface RejectionDetail extends Pick<Sender, "address"> {

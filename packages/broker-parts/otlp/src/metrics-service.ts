@@ -204,7 +204,12 @@ export class MetricsExport {
   ): Promise<string | undefined> {
     const deps = this.#deps;
     const mayReportFor = caller?.mayReportFor;
-    const sender = { protocol: "otlp", address: caller?.address ?? "", conflictCheck: "bounded" } as const;
+    const sender = {
+      protocol: "otlp",
+      address: caller?.address ?? "",
+      link: caller?.link,
+      conflictCheck: "bounded",
+    } as const;
     const noteInstance = (hostId: string, points: readonly TranslatedPoint[]): void => {
       if (points.some(({ resource }) => resource.isInstance) && mayReportFor?.(hostId) !== false)
         deps.sawInstance?.(hostId);

@@ -156,13 +156,14 @@ interface PartOutcome {
 async function submitPart(
   intake: ProtocolIntake,
   part: RequestPart,
-  { address, mayReportFor }: Caller,
+  { address, link, mayReportFor }: Caller,
   mayOverlap: boolean,
 ): Promise<PartOutcome> {
   // Two replicas of an HA pair may both store a timestamp, each with its own value.
   const sender = {
     protocol: "remote_write",
     address,
+    link,
     ...(!mayOverlap && { conflictCheck: "bounded" as const }),
   };
   const options = { mayReportFor, sender };

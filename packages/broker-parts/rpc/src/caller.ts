@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
 import {
   type Access,
@@ -10,6 +11,7 @@ import {
   type RoleName,
   roleNameOf,
 } from "@mon/cluster";
+import type { SenderLink } from "@mon/intake";
 import type { AuditEntry, AuditLog } from "./audit-log.ts";
 
 /** What the checks of a caller need. */
@@ -32,12 +34,31 @@ const codes = {
 /** Maximum hosts whose refusal is audited for one call. */
 const foreignHostsMax = 16;
 
+interface Call {
+  readonly operation: string;
+  readonly address: string;
+  readonly headers?: IncomingHttpHeaders;
+  /** Identifies the connection. */
+  readonly connection?: object;
+}
+
+/** Returns the beginning of a header, as a short text that is safe in a label and in a terminal. */
+function prefixOf(header: string | string[] = "", end: RegExp): string {
+  return String(header)
+    .split(end, 1)[0]!
+    .replace(/[^ -~]/g, "")
+    .trim()
+    .slice(0, 64);
+}
+
 /** The caller of one call, and what it may do. */
 export class Caller {
   readonly #deps: CallerDeps;
   readonly #operation: string;
   /** Its address, without port. */
   readonly address: string;
+  readonly #call: Call;
+  #link: SenderLink | undefined;
   readonly #principal: Principal | undefined;
   #refusal: AccessRefusal | undefined;
   #request: object | undefined;
@@ -45,14 +66,11 @@ export class Caller {
   readonly mayReportFor: ((hostId: string) => boolean) | undefined;
   readonly #foreignHosts = new Set<string>();
 
-  constructor(
-    deps: CallerDeps,
-    call: { readonly operation: string; readonly address: string },
-    answer: Principal | AccessRefusal,
-  ) {
+  constructor(deps: CallerDeps, call: Call, answer: Principal | AccessRefusal) {
     this.#deps = deps;
     this.#operation = call.operation;
     this.address = call.address;
+    this.#call = call;
     if ("code" in answer) {
       this.#refuse(answer);
       return;
@@ -64,6 +82,17 @@ export class Caller {
       if (refusal !== undefined) this.#noteForeign(hostId, refusal);
       return refusal === undefined;
     };
+  }
+
+  /** Tells this caller's reports from those of other senders. The headers that it reads are not verified, so it grants nothing. */
+  get link(): SenderLink {
+    if (this.#link !== undefined) return this.#link;
+    const { headers = {}, connection } = this.#call;
+    const origin = prefixOf(headers["x-forwarded-for"], /,/);
+    const program = prefixOf(headers["user-agent"], /[/(]/) || "a sender";
+    const address = origin || this.address.replace(/^::ffff:/, "");
+    this.#link = { name: `${program} at ${address}`, connection: origin === "" ? connection : undefined };
+    return this.#link;
   }
 
   /** `token:<id>`, `certificate:<name>`, `broker:<node>`, or `anonymous`; never a secret. */

@@ -141,15 +141,19 @@ export class BrokerCondition {
     return nowMs >= this.#resumeMs;
   }
 
-  /** Updates the isolation and the cut-off from the state of the hosts, and returns the view as of the last {@link observe}. */
-  assess(census: Census, isForced: boolean): BrokerView {
+  /**
+   * Updates the isolation and the cut-off from the state of the hosts, and returns the view as of the last {@link observe}.
+   *
+   * @param direct - the census of the hosts that report directly. The silence of many others may be that of one sender
+   */
+  assess(census: Census, direct: Census, isForced: boolean): BrokerView {
     const nowMs = this.#observedMs;
     // A peer that responds shows that this broker's network works, so only a standalone broker has to infer that from its hosts.
-    const mayInfer = !this.#hasPeers && census.standing >= this.#options.silentHostsMin;
+    const mayInfer = !this.#hasPeers && direct.standing >= this.#options.silentHostsMin;
     const quietMs = mayInfer ? nowMs - this.#contactMs : 0;
     this.#assessIsolation(census, nowMs);
     if (isForced || this.#hasPeers) this.#cutOff = undefined;
-    else this.#assessCutOff(census, quietMs, nowMs);
+    else this.#assessCutOff(direct, quietMs, nowMs);
     return {
       nowMs,
       doubtTimeoutMs: this.doubtTimeoutMs,

@@ -22,6 +22,8 @@ export interface Failure {
   readonly intervalMs: number;
   /** Whether the host is the broker's own machine. */
   readonly isLocal: boolean;
+  /** For reports that come through a sender: whether its progress has passed the host's deadline. */
+  readonly hasSenderPassed?: boolean | undefined;
 }
 
 /** What other brokers found when they ran a host's checks; `unknown` if they were not asked or cannot tell. */
@@ -49,7 +51,7 @@ export interface BrokerView {
 }
 
 /** Why a failing host is suspect instead of down. */
-export type DoubtReason = "unverified" | "isolated" | "unconfirmed" | "interrupted" | "cut off";
+export type DoubtReason = "unverified" | "isolated" | "unconfirmed" | "interrupted" | "sender" | "cut off";
 
 /** After reconnecting, a sender is expected to report within this many intervals. */
 export const returnedIntervals = 1.5;
@@ -74,6 +76,8 @@ export function decideDown(failure: Failure, opinion: PeerOpinion, view: BrokerV
   if (opinion !== "unknown") return opinion === "down" ? "down" : "unconfirmed";
   const returnedMs = view.reconnectedMs + returnedIntervals * intervalMs;
   if (nowMs <= Math.min(returnedMs, view.explainedUntilMs)) return "interrupted";
+  // A sender that makes progress also shows that the network works, however many of its hosts fail.
+  if (failure.hasSenderPassed !== undefined) return failure.hasSenderPassed ? "down" : "sender";
   // The hosts of a mass failure share the deadline of the first one, so that they go down together.
   if (cutOffSinceMs !== undefined) return nowMs < cutOffSinceMs + doubtTimeoutMs ? "cut off" : "down";
   // When the network fails, the hosts with the shortest intervals fail before the others are overdue.

@@ -5,7 +5,8 @@ import { type Host, isHealth } from "../registry/host.ts";
 import type { HostRegistry } from "../registry/host-registry.ts";
 import type { MonitorClock } from "../registry/monitor-clock.ts";
 import { failedCheckReason, reportReasons, verdictOn } from "../registry/verdict.ts";
-import type { BrokerCondition } from "./broker-condition.ts";
+import { isForwarded, type SenderState } from "../silence/sender-waits.ts";
+import type { BrokerCondition, Census } from "./broker-condition.ts";
 import { type DoubtReason, decideDown, type Failure, type PeerOpinion } from "./down-decision.ts";
 
 /** A mass failure whose hosts are still suspect, because the broker doubts that they are down. */
@@ -32,6 +33,7 @@ export interface FailingHostsDeps {
   readonly checksOf: (host: Host) => readonly CheckSpec[];
   readonly opinions: SecondOpinions | undefined;
   readonly isUnscraped?: ((key: string, overdueMs: number, intervalMs: number) => boolean) | undefined;
+  readonly senderStateOf: (key: string) => SenderState | undefined;
   readonly mayRetire?: ((host: Host) => boolean) | undefined;
 }
 
@@ -43,7 +45,10 @@ interface HostFailure extends Failure {
 /** For this long, an exempt host is inspected at each decision, so that its exemption ends on time. Later the sweeps suffice. */
 const closelyWatchedMs = 60_000;
 
-const doubtTexts: Readonly<Record<DoubtReason, string>> = {
+/** The doubts that concern this broker, and not a sender. */
+type BrokerDoubt = Exclude<DoubtReason, "sender">;
+
+const doubtTexts: Readonly<Record<BrokerDoubt, string>> = {
   unverified: "a failed check has to run again",
   isolated: "this broker reaches neither other brokers nor hosts",
   unconfirmed: "other brokers have not confirmed the failure",
@@ -56,13 +61,13 @@ export class FailingHosts {
   readonly #deps: FailingHostsDeps;
   readonly #alarmHostsMin: number;
   readonly #failures = new Map<string, HostFailure>();
-  /** The hosts that the census counts, and those among them that are late or failing. */
-  readonly #standing = new Set<string>();
-  readonly #overdue = new Set<string>();
+  readonly #all = new CensusKeys();
+  /** Only the hosts that report directly. */
+  readonly #direct = new CensusKeys();
   /** The hosts that have recently become overdue, and whose silence is explained for now. */
   readonly #exempt = new Set<string>();
   /** The doubt about the host that has been suspect for longest. */
-  #doubt: { readonly sinceMs: number; readonly reason: DoubtReason } | undefined;
+  #doubt: { readonly sinceMs: number; readonly reason: BrokerDoubt } | undefined;
 
   constructor(deps: FailingHostsDeps, alarmHostsMin: number) {
     this.#deps = deps;
@@ -70,9 +75,9 @@ export class FailingHosts {
   }
 
   get alarm(): GuardAlarm | undefined {
-    const failing = this.#overdue.size;
+    const failing = this.#direct.overdue.size;
     if (this.#doubt === undefined || failing < this.#alarmHostsMin) return undefined;
-    return { sinceMs: this.#doubt.sinceMs, failing, of: this.#standing.size };
+    return { sinceMs: this.#doubt.sinceMs, failing, of: this.#direct.standing.size };
   }
 
   get doubt(): Doubt | undefined {
@@ -84,7 +89,7 @@ export class FailingHosts {
 
   /** Whether a remote host is late or failing, and not down yet. */
   isOverdue(key: string): boolean {
-    return this.#overdue.has(key);
+    return this.#all.overdue.has(key);
   }
 
   /**
@@ -96,8 +101,10 @@ export class FailingHosts {
    */
   decide(keys: Iterable<string>, nowMs: number, isForced: boolean): ReadonlySet<string> {
     for (const key of [...this.#exempt, ...keys]) this.#inspect(key, nowMs);
-    const view = this.#deps.condition.assess(
-      { standing: this.#standing.size, overdue: this.#overdue.size, failures: this.#failures.values() },
+    const { condition } = this.#deps;
+    const view = condition.assess(
+      this.#all.census(this.#failures),
+      this.#direct.census(this.#failures),
       isForced,
     );
     const down = new Set<string>();
@@ -105,7 +112,7 @@ export class FailingHosts {
     for (const [key, failure] of this.#failures) {
       const decision = decideDown(failure, this.#opinionOn(key, failure), view);
       if (decision === "down") down.add(key);
-      else if (this.#doubt === undefined || failure.sinceMs < this.#doubt.sinceMs)
+      else if (decision !== "sender" && failure.sinceMs < (this.#doubt?.sinceMs ?? Number.POSITIVE_INFINITY))
         this.#doubt = { sinceMs: failure.sinceMs, reason: decision };
     }
     for (const key of down) this.forget(key);
@@ -115,8 +122,8 @@ export class FailingHosts {
   forget(key: string): void {
     this.#exempt.delete(key);
     this.#failures.delete(key);
-    this.#standing.delete(key);
-    this.#overdue.delete(key);
+    this.#all.set(key, false, false);
+    this.#direct.set(key, false, false);
   }
 
   #opinionOn(key: string, { needsOpinion }: HostFailure): PeerOpinion {
@@ -143,7 +150,8 @@ export class FailingHosts {
     include(this.#exempt, key, isExempt && overdueMsOf(host, nowMs) < closelyWatchedMs);
     if (isExempt) {
       this.#failures.delete(key);
-      this.#overdue.delete(key);
+      this.#all.overdue.delete(key);
+      this.#direct.overdue.delete(key);
       return;
     }
     const failure = verdict.state === "down" ? this.#failureOf(host, verdict.reason) : undefined;
@@ -151,8 +159,8 @@ export class FailingHosts {
     else this.#failures.set(key, failure);
     const isCounted = wasUp(host) && !condition.isLocal(key) && failure?.kind !== "answered";
     const isOverdue = failure !== undefined || verdict.state === "suspect" || hasUnansweredCheck(host);
-    include(this.#standing, key, isCounted);
-    include(this.#overdue, key, isCounted && isOverdue);
+    this.#all.set(key, isCounted, isOverdue);
+    this.#direct.set(key, isCounted && !isForwarded(host), isOverdue);
   }
 
   /** Missing reports are no evidence about a host while nothing scrapes it. */
@@ -177,13 +185,35 @@ export class FailingHosts {
     if (reason !== failedCheckReason) {
       const reportMs = reason === reportReasons.silent ? reporting?.intervalMs : undefined;
       const intervalMs = reportMs ?? host.formerHeartbeatMs ?? registry.verdictOptions.heartbeatMs;
-      return { ...failure, kind: "silent", intervalMs };
+      // A check that fails is evidence from outside the sender.
+      const sender = failed.length === 0 ? this.#deps.senderStateOf(key) : undefined;
+      return { ...failure, kind: "silent", intervalMs, hasSenderPassed: sender && sender === "passed" };
     }
     const spec = checksOf(host).find(({ checkId }) => checkId === failed[0]?.checkId);
     if (spec === undefined) return { ...failure, kind: "unverified", intervalMs: 0 };
     // Other brokers report whether any check passes, which says nothing about one service of a live host.
     const needsOpinion = [...checks.values()].every(isUnanswered);
     return { ...failure, kind: "unanswered", intervalMs: spec.intervalMs, needsOpinion };
+  }
+}
+
+/** The hosts that a census counts, and those among them that are late or failing. */
+class CensusKeys {
+  readonly standing = new Set<string>();
+  readonly overdue = new Set<string>();
+
+  set(key: string, isCounted: boolean, isOverdue: boolean): void {
+    include(this.standing, key, isCounted);
+    include(this.overdue, key, isCounted && isOverdue);
+  }
+
+  census(failures: ReadonlyMap<string, Failure>): Census {
+    const { standing, overdue } = this;
+    return { standing: standing.size, overdue: overdue.size, failures: this.#counted(failures) };
+  }
+
+  *#counted(failures: ReadonlyMap<string, Failure>): Generator<Failure> {
+    for (const [key, failure] of failures) if (this.overdue.has(key)) yield failure;
   }
 }
 

@@ -6,6 +6,7 @@ import type { Probes } from "../checks/probes.ts";
 import type { Confirmer, SecondOpinionOptions } from "../checks/second-opinion.ts";
 import type { PeerCounts } from "../decision/broker-condition.ts";
 import type { FormerRhythm, SilenceOptions } from "../silence/report-deadlines.ts";
+import type { SenderProgress, SenderQuestion } from "../silence/sender-waits.ts";
 import type { Host } from "./host.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { HostRegistryOptions } from "./host-registry.ts";
@@ -39,6 +40,13 @@ export interface HostMonitorDeps {
    * agent of its own or a failing check. By default, this applies to no host.
    */
   readonly isUnscraped?: ((key: string, overdueMs: number, intervalMs: number) => boolean) | undefined;
+  /**
+   * Asks all brokers how far the senders of some hosts have got, and resolves with the progress by host key. It must not reject. Without
+   * it, every host is judged as if it reported directly.
+   */
+  readonly senderProgress?:
+    | ((questions: readonly SenderQuestion[]) => Promise<ReadonlyMap<string, SenderProgress>>)
+    | undefined;
   /** Returns whether a late or failing host may be about to retire. It stays suspect meanwhile, so the caller must limit that time. */
   readonly mayRetire?: ((host: Host) => boolean) | undefined;
   /** Returns a host's reporting pattern as saved before this broker restarted; see {@link HostMonitor.rhythms}. */

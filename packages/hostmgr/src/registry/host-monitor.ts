@@ -8,9 +8,10 @@ import { type Doubt, FailingHosts, type GuardAlarm } from "../decision/failing-h
 import type { HeardReport, KeptRhythm } from "../silence/report-deadlines.ts";
 import { defaultSilenceOptions } from "../silence/report-deadlines.ts";
 import { type Host, type HostSighting, type HostSource, isHealth, type Maintenance } from "./host.ts";
+import { HostAdmission } from "./host-admission.ts";
 import type { HostMonitorDeps, HostMonitorOptions } from "./host-monitor-options.ts";
 import { type HostPage, type HostQuery, pageOf } from "./host-page.ts";
-import { isHistoryOnly, profileAfter, withOrigin } from "./host-profile.ts";
+import { isHistoryOnly, profileAfter, withOrigin, withSender } from "./host-profile.ts";
 import { HostRegistry, type RegistryTransition } from "./host-registry.ts";
 import { HostShare, type OwnerOf } from "./host-share.ts";
 import { HostWriter, type HostWriterStats } from "./host-writer.ts";
@@ -25,6 +26,8 @@ export interface HostMonitorStats {
   readonly hosts: number;
   /** Hosts that this broker watches. */
   readonly mine: number;
+  /** Hosts that could be down, but that this broker does not know because the registry is full of machines. At most 10,000. */
+  readonly unwatched: number;
   readonly checks: CheckSchedulerStats;
   readonly writer: HostWriterStats;
   readonly feed: FeedStats;
@@ -34,9 +37,6 @@ export interface HostMonitorStats {
 const earlyMax = 20_000;
 /** How long records of a deleted host are ignored, in milliseconds, because they may have been proposed before the deletion. */
 const goneMs = 60_000;
-/** At the host limit, hosts that have been silent this long may be evicted. A search that finds none is repeated after 10 s. */
-const spareSilentMs = 600_000;
-const spareEveryMs = 10_000;
 /** How long a host stays flagged as mixed (several machines report under its id), in milliseconds. It is renewed halfway. */
 const mixedMs = 1_800_000;
 /** A heartbeat that arrives this soon after an agent's last one may have been sent before it, in milliseconds. */
@@ -63,6 +63,7 @@ export class HostMonitor {
   readonly #deps: HostMonitorDeps;
   readonly #clock: MonitorClock;
   readonly #registry: HostRegistry;
+  readonly #admission: HostAdmission;
   readonly #share: HostShare;
   readonly #scheduler: CheckScheduler;
   readonly #checks: HostChecks;
@@ -79,8 +80,6 @@ export class HostMonitor {
   readonly #gone = new Map<string, number>();
   /** Handovers from brokers that learned of a change of the ring before this one. */
   readonly #early = new Map<string, HostHandover>();
-  /** The earliest monotonic time of the next search for hosts to evict. */
-  #nextSpareMs = Number.NEGATIVE_INFINITY;
   #forcedUntilMs = Number.NEGATIVE_INFINITY;
   #ticks = 0;
   #timer: Timer | undefined;
@@ -97,6 +96,11 @@ export class HostMonitor {
     this.#deps = deps;
     this.#clock = clock;
     this.#registry = registry;
+    this.#admission = new HostAdmission({
+      clock,
+      registry,
+      evict: (key) => (this.isMine(key) ? this.unsee(key, "report") : registry.disinherit(key)),
+    });
     this.#share = new HostShare(self, ownerOf);
     this.#condition = condition;
     this.#opinions = opinions;
@@ -108,6 +112,7 @@ export class HostMonitor {
         checksOf,
         opinions,
         isUnscraped: deps.isUnscraped,
+        senderStateOf: (key) => this.#reports.senderStateOf(key),
         mayRetire: deps.mayRetire,
       },
       silence.silentHostsMin,
@@ -134,6 +139,8 @@ export class HostMonitor {
         writer: this.#writer,
         condition,
         formerRhythm,
+        senderProgress: deps.senderProgress,
+        isUnscraped: deps.isUnscraped,
         updated: (key) => this.#updated.add(key),
         ended: (key) => this.unsee(key, "report"),
       },
@@ -206,12 +213,16 @@ export class HostMonitor {
     if (kind === "history" && known !== undefined && !isHistoryOnly(known) && !isBehind) return known;
     const before = address === undefined ? undefined : this.#registry.keyAt(address);
     this.#followClock();
-    const seen = this.#registry.see(sighting) ?? this.#seeAfterEviction(sighting);
+    if (before === undefined) this.#admission.admitSighted(key, sighting);
+    const seen = this.#registry.see(sighting);
     if (seen === undefined) return undefined;
     if (kind !== undefined)
       this.#registry.setProfile(
         seen.key,
-        withOrigin(profileAfter(seen, kind, atMs, this.#reports.shortLivedMs), origin),
+        withSender(
+          withOrigin(profileAfter(seen, kind, atMs, this.#reports.shortLivedMs), origin),
+          sighting.sender,
+        ),
       );
     this.#reports.saveRhythm(seen.key);
     const host = this.#registry.host(seen.key)!;
@@ -224,17 +235,6 @@ export class HostMonitor {
     this.#writer.touched(host.key);
     this.#schedule(host);
     return host;
-  }
-
-  /** Makes room for a new host by removing hosts that have been silent for long. */
-  #seeAfterEviction(sighting: HostSighting): Host | undefined {
-    const atMs = this.#clock.monotonicNow();
-    if (atMs < this.#nextSpareMs) return undefined;
-    const silent = this.#registry.spare(this.#clock.now() - spareSilentMs);
-    const gone = silent.filter((key) => this.unsee(key, "report"));
-    if (gone.length > 0) return this.#registry.see(sighting);
-    this.#nextSpareMs = atMs + spareEveryMs;
-    return undefined;
   }
 
   /**
@@ -415,6 +415,7 @@ export class HostMonitor {
         this.#registry.disinherit(key);
         this.#gone.delete(key);
       } else if (!this.#gone.has(key) || !this.#share.owns(key)) {
+        this.#admission.admitRecorded(record);
         const transition = this.#registry.inherit(record);
         if (transition !== undefined) transitions.push(transition);
         // A host beyond the limit stays in the replicated records.
@@ -513,6 +514,7 @@ export class HostMonitor {
     return {
       hosts: this.#registry.size,
       mine: this.#share.hostKeys.size,
+      unwatched: this.#admission.unwatched,
       checks: this.#scheduler.stats(),
       writer: this.#writer.stats(),
       feed: this.#feed.stats(),

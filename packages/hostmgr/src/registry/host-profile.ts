@@ -38,6 +38,12 @@ export function withOrigin(profile: HostProfile, origin: HostOrigin | undefined)
   return origin === undefined || profile.origin === "own" ? profile : { ...profile, origin };
 }
 
+/** The profile after a report through this sender. It keeps the first one, so that a host with two senders causes no writes. */
+export function withSender(profile: HostProfile, name: string | undefined): HostProfile {
+  const isKept = name === undefined || profile.sender !== undefined || profile.kind === "instance";
+  return isKept ? profile : { ...profile, sender: { name, isLate: false } };
+}
+
 /**
  * Whether a host is expected to end, as jobs, pods and probed sites are, so that it is not marked as down when its reports stop.
  *
@@ -85,11 +91,15 @@ export function withLabels(host: Host, labels: { readonly given?: Labels; readon
 /** The labels of a host's replicated record. The profile is left out when the record has no room for it. */
 export function recordLabelsOf({ labels, profile }: Host): Labels {
   if (profile === undefined || labels.size >= labelsMax) return labels;
-  const { kind, firstReportMs = 0, mixedUntilMs = 0, labelNames, rhythm, origin, agentStoppedMs } = profile;
-  // Older brokers ignore the elements after the label names.
+  const { kind, firstReportMs = 0, mixedUntilMs = 0, labelNames } = profile;
+  const { rhythm, origin, agentStoppedMs, sender } = profile;
+  // A broker ignores the elements that it does not know.
   const { intervalMs = 0, silentAfterMs = 0 } = rhythm ?? {};
-  const count = agentStoppedMs ? 4 : origin ? 3 : rhythm ? 2 : 0;
-  const later = [intervalMs, silentAfterMs, origin ?? "", agentStoppedMs].slice(0, count);
+  const count = sender ? 6 : agentStoppedMs ? 4 : origin ? 3 : rhythm ? 2 : 0;
+  const later = [intervalMs, silentAfterMs, origin ?? "", agentStoppedMs, sender?.name, sender?.isLate].slice(
+    0,
+    count,
+  );
   const value = JSON.stringify([kind, firstReportMs, mixedUntilMs, labelNames, ...later]);
   return value.length > labelValueLengthMax ? labels : new Map(labels).set(profileLabel, value);
 }
@@ -105,8 +115,8 @@ export function splitRecordLabels(all: Labels): Pick<Host, "labels" | "profile">
 
 function parseProfile(value: string): HostProfile | undefined {
   try {
-    const [kind, firstReportMs, mixedUntilMs, labelNames, intervalMs, silentAfterMs, origin, agentStoppedMs] =
-      JSON.parse(value);
+    const [kind, firstReportMs, mixedUntilMs, labelNames, ...later] = JSON.parse(value);
+    const [intervalMs, silentAfterMs, origin, agentStoppedMs, name, isLate] = later;
     if (!hostKinds.includes(kind) || !Array.isArray(labelNames)) return undefined;
     return {
       kind,
@@ -115,6 +125,7 @@ function parseProfile(value: string): HostProfile | undefined {
       labelNames,
       ...((origin === "probe" || origin === "own") && { origin }),
       ...(Number.isFinite(agentStoppedMs) && { agentStoppedMs }),
+      ...(typeof name === "string" && { sender: { name, isLate: isLate === true } }),
       ...([intervalMs, silentAfterMs].every((ms) => Number.isFinite(ms) && ms > 0) && {
         rhythm: { intervalMs, silentAfterMs },
       }),

@@ -25,14 +25,12 @@ import { type HostHandover, type Takeover, takenOver } from "./takeover.ts";
 import { defaultVerdictOptions, type VerdictOptions, verdictOn } from "./verdict.ts";
 
 export interface HostRegistryOptions extends Partial<VerdictOptions>, Partial<CheckThresholds> {
-  /** The maximum number of hosts. Default 100,000. At the limit, a host must be removed first: see {@link HostRegistry.spare}. */
+  /** The maximum number of hosts. Default 100,000. At the limit, a host must be removed before another is added. */
   readonly hostsMax?: number;
 }
 
 const optionNames = ["hostsMax", ...Object.keys({ ...defaultVerdictOptions, ...defaultCheckThresholds })];
 
-/** One eviction frees up to 1/64 of the limit, so that not every new host triggers a search. */
-const spareParts = 64;
 /** A host has adopted the new heartbeat interval once two heartbeats are at most this many intervals apart. */
 const followingIntervals = 1.25;
 
@@ -66,6 +64,10 @@ export class HostRegistry {
 
   get size(): number {
     return this.#hosts.size;
+  }
+
+  get isFull(): boolean {
+    return this.#hosts.size >= this.#hostsMax;
   }
 
   get hosts(): IterableIterator<Host> {
@@ -116,7 +118,7 @@ export class HostRegistry {
     if (address !== undefined && typeof address !== "string") throw wrongType("address", "string", address);
     if (typeof sighting.atMs !== "number") throw wrongType("atMs", "number", sighting.atMs);
     const known = this.#find(sighting);
-    if (known === undefined && this.#hosts.size >= this.#hostsMax) return undefined;
+    if (known === undefined && this.isFull) return undefined;
     const key = hostId ?? known?.key ?? `[${address}]`;
     const base = known ?? emptyHost(key, sighting.atMs);
     const host = merged(base, sighting, key);
@@ -127,19 +129,6 @@ export class HostRegistry {
     for (const kept of host.addresses) this.#byAddress.set(kept, key);
     this.#hosts.set(key, host);
     return host;
-  }
-
-  /**
-   * Returns candidates for eviction: hosts that are known only from their reports, and have sent none since `beforeMs`. It
-   * returns a limited number, longest silence first. O(hosts · log hosts).
-   */
-  spare(beforeMs: number): readonly string[] {
-    const silent = [...this.#hosts.values()].filter(
-      ({ sources, lastReportMs = beforeMs, maintenance }) =>
-        sources.size === 1 && sources.has("report") && lastReportMs < beforeMs && maintenance === undefined,
-    );
-    silent.sort((a, b) => a.lastReportMs! - b.lastReportMs!);
-    return silent.slice(0, Math.ceil(this.#hostsMax / spareParts)).map(({ key }) => key);
   }
 
   /** Removes a source of a host, and the host with its last source. @returns whether the host was deleted */
@@ -164,7 +153,7 @@ export class HostRegistry {
   inherit(record: HostRecord): RegistryTransition | undefined {
     const { key, state, sinceMs, reason } = record;
     const before = this.#hosts.get(key);
-    if (before === undefined && this.#hosts.size >= this.#hostsMax) return undefined;
+    if (before === undefined && this.isFull) return undefined;
     const host = before ?? emptyHost(key, sinceMs);
     const isNews = state !== host.state || host.transitions.length === 0;
     const from = host.transitions.length === 0 ? undefined : host.state;
@@ -362,7 +351,7 @@ export class HostRegistry {
   #withoutExpired(host: Host, nowMs: number): Host | undefined {
     const isOver = host.maintenance?.untilMs !== undefined && host.maintenance.untilMs <= nowMs;
     if (!isOver && !hasExpired(host, nowMs)) return host;
-    const sources = new Map([...host.sources].filter(([, source]) => !isOverdue(source, nowMs)));
+    const sources = new Map([...host.sources].filter((source) => !isOverdue(host, source, nowMs)));
     if (sources.size === 0) {
       this.#drop(host);
       return undefined;
@@ -386,12 +375,18 @@ function mapped<Key, Value>(
 }
 
 /** Whether a lease has expired, or there is no source. */
-function hasExpired({ sources }: Host, nowMs: number): boolean {
-  for (const source of sources.values()) if (isOverdue(source, nowMs)) return true;
-  return sources.size === 0;
+function hasExpired(host: Host, nowMs: number): boolean {
+  for (const source of host.sources) if (isOverdue(host, source, nowMs)) return true;
+  return host.sources.size === 0;
 }
 
-function isOverdue({ seenMs, leaseMs }: HostSourceState, nowMs: number): boolean {
+function isOverdue(
+  { state }: Host,
+  [source, { seenMs, leaseMs }]: [HostSource, HostSourceState],
+  nowMs: number,
+): boolean {
+  // A host that is down cannot renew the lease of its reports, and its deletion would look like a recovery.
+  if (source === "report" && state === "down") return false;
   return leaseMs !== undefined && nowMs >= seenMs + leaseMs;
 }
 

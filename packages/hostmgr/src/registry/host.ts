@@ -35,6 +35,13 @@ export type HostKind =
 /** Whether a host has samples of its `own`, or only the results of a `probe` by blackbox_exporter. */
 export type HostOrigin = "probe" | "own";
 
+/** The sender through which a host reports. */
+export interface HostSender {
+  readonly name: string;
+  /** Whether the sender is silent or far behind, and this host's reports are missing or old because of that. */
+  readonly isLate: boolean;
+}
+
 /** What brokers have learned from the reports of a host. */
 export interface HostProfile {
   readonly kind: HostKind;
@@ -50,6 +57,8 @@ export interface HostProfile {
   readonly rhythm?: { readonly intervalMs: number; readonly silentAfterMs: number };
   /** When its agent stopped gracefully. The next heartbeat removes this. */
   readonly agentStoppedMs?: number | undefined;
+  /** Set if the host's reports come through a program that also forwards those of other hosts. */
+  readonly sender?: HostSender | undefined;
 }
 
 /** One observation of a host by one source. */
@@ -65,6 +74,8 @@ export interface HostSighting {
   readonly kind?: HostKind | undefined;
   /** Where the host's samples come from, if its reports have shown that. */
   readonly origin?: HostOrigin | undefined;
+  /** The name of the program that has forwarded the report, if it forwards those of other hosts too. */
+  readonly sender?: string | undefined;
   /** How long the sighting is valid. Default: until the source removes it. */
   readonly leaseMs?: number | undefined;
   readonly atMs: number;

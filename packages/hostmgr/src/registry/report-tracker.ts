@@ -6,6 +6,8 @@ import {
   type Reporting,
   type SilenceOptions,
 } from "../silence/report-deadlines.ts";
+import { type SenderState, SenderWaits } from "../silence/sender-waits.ts";
+import type { HostSender } from "./host.ts";
 import type { HostMonitorDeps } from "./host-monitor-options.ts";
 import { mayEnd } from "./host-profile.ts";
 import type { HostRecord } from "./host-record.ts";
@@ -19,7 +21,8 @@ const stoppingMs = 3_600_000;
 /** A rhythm is replicated again when its timeout has changed by this factor, so that jitter causes no writes. */
 const rhythmFactor = 1.4;
 
-export interface ReportTrackerDeps extends Pick<HostMonitorDeps, "formerRhythm"> {
+export interface ReportTrackerDeps
+  extends Pick<HostMonitorDeps, "formerRhythm" | "senderProgress" | "isUnscraped"> {
   readonly clock: MonitorClock;
   readonly registry: HostRegistry;
   readonly condition: BrokerCondition;
@@ -36,21 +39,39 @@ export class ReportTracker {
   readonly scanMs: number;
   readonly #deps: ReportTrackerDeps;
   readonly #deadlines: ReportDeadlines;
+  readonly #senders: SenderWaits | undefined;
   #shortLivedMs: number;
+  #hasSenderNews = false;
 
   constructor(deps: ReportTrackerDeps, options: SilenceOptions) {
-    const { clock, registry, condition } = deps;
+    const { clock, registry, condition, senderProgress } = deps;
     this.#deps = deps;
     this.scanMs = options.scanMs;
     this.#shortLivedMs = options.shortLivedMs;
     this.#deadlines = new ReportDeadlines(clock.monotonicNow(), options, {
-      mayEnd: (key, lastMs) => {
-        const host = registry.host(key);
-        return host && mayEnd(host, clock.toWall(lastMs), this.#shortLivedMs);
-      },
+      mayEnd: (key, lastMs) => this.#mayEnd(key, lastMs),
       isDown: (key) => registry.host(key)?.state === "down",
       mayHaveMissed: (sinceMs) => condition.mayHaveMissed(sinceMs),
+      isQueued: (key) => this.senderStateOf(key) === "lagging",
     });
+    this.#senders =
+      senderProgress &&
+      new SenderWaits({
+        now: () => clock.monotonicNow(),
+        progressOf: senderProgress,
+        isUnscraped: deps.isUnscraped ?? (() => false),
+        host: (key) => registry.host(key),
+        rhythm: (key) => this.#deadlines.rhythm(key),
+        changed: (key, sender) => this.#setSender(key, sender),
+      });
+  }
+
+  /** Returns what its sender's progress says about a host whose report is late; undefined if the host reports directly. */
+  senderStateOf(key: string): SenderState | undefined {
+    const lastMs = this.#deadlines.rhythm(key)?.lastMs;
+    return lastMs === undefined || this.#mayEnd(key, lastMs) === true
+      ? undefined
+      : this.#senders?.stateOf(key);
   }
 
   /** See {@link SilenceOptions.shortLivedMs}. */
@@ -118,7 +139,7 @@ export class ReportTracker {
     this.#publish(key);
   }
 
-  /** Finds the hosts that are late, are silent or have ended. @returns whether any has become late or silent */
+  /** Finds the hosts that are late, are silent or have ended. @returns whether any must be evaluated now */
   scan(): boolean {
     const { changed, ended, lapsed = [] } = this.#deadlines.scan(this.#deps.clock.monotonicNow());
     for (const key of lapsed) this.#lapse(key);
@@ -127,7 +148,10 @@ export class ReportTracker {
       this.#publish(key);
     }
     for (const key of changed) this.#publish(key);
-    return changed.length > 0;
+    void this.#senders?.poll();
+    const hasNews = this.#hasSenderNews;
+    this.#hasSenderNews = false;
+    return changed.length > 0 || hasNews;
   }
 
   /** The rhythms of all hosts, with times of the wall clock. */
@@ -138,6 +162,22 @@ export class ReportTracker {
 
   forget(key: string): void {
     this.#deadlines.forget(key);
+    this.#senders?.forget(key);
+  }
+
+  #mayEnd(key: string, lastMs: number): boolean | undefined {
+    const host = this.#deps.registry.host(key);
+    return host && mayEnd(host, this.#deps.clock.toWall(lastMs), this.#shortLivedMs);
+  }
+
+  #setSender(key: string, sender: HostSender | undefined): void {
+    const { registry, writer, updated } = this.#deps;
+    const profile = registry.host(key)?.profile;
+    if (profile === undefined) return;
+    registry.setProfile(key, { ...profile, sender });
+    writer.touched(key);
+    updated(key);
+    this.#hasSenderNews = true;
   }
 
   /** Handles a host that stopped before its interval was known. An instance is ended, and a sender's age is reset. */
@@ -155,6 +195,9 @@ export class ReportTracker {
     const reporting = this.#deadlines.reporting(key);
     registry.report(key, reporting && { ...reporting, lastMs: clock.toWall(reporting.lastMs) });
     updated(key);
+    // The sender's progress shows whether old reports are the fault of the sender, and when a late sender is back.
+    const isSenderLate = registry.host(key)?.profile?.sender?.isLate === true;
+    if (reporting?.behindMs !== undefined || isSenderLate) this.senderStateOf(key);
   }
 }
 

@@ -6,14 +6,17 @@ export interface VerdictOptions {
   readonly heartbeatMs: number;
   /** The number of missed heartbeats after which a host is down. Default 3. It is suspect after the first. */
   readonly heartbeatsMissedMax: number;
-  /** How long a host is down before it is forgotten. Default 86,400,000 ms. Listed and registered hosts are never forgotten. */
+  /**
+   * How long a host is down before it is forgotten. Listed and registered hosts are never forgotten, and by default no host is, because
+   * that would end its alert although nothing has recovered.
+   */
   readonly forgetAfterMs: number;
 }
 
 export const defaultVerdictOptions: VerdictOptions = Object.freeze({
   heartbeatMs: 30_000,
   heartbeatsMissedMax: 3,
-  forgetAfterMs: 86_400_000,
+  forgetAfterMs: Number.POSITIVE_INFINITY,
 });
 
 /** The state of a host, and why. */
@@ -93,7 +96,7 @@ export const reportReasons = {
 
 export const failedCheckReason = "a check fails";
 
-function byReports({ reporting, lastHeartbeatMs = 0 }: Host): Verdict | undefined {
+function byReports({ reporting, profile, lastHeartbeatMs = 0 }: Host): Verdict | undefined {
   if (reporting === undefined) return undefined;
   const { is, lastMs, intervalMs, behindMs } = reporting;
   if (is === "regular" && behindMs !== undefined) {
@@ -102,7 +105,8 @@ function byReports({ reporting, lastHeartbeatMs = 0 }: Host): Verdict | undefine
   }
   if (is === "regular") return { state: "healthy", reason: reportReasons.regular, evidence: "" };
   const usual = intervalMs === undefined ? "" : `, usually every ${secondsOf(intervalMs)} s`;
-  const evidence = `no report since ${new Date(lastMs).toISOString()}${usual}`;
+  const through = profile?.sender === undefined ? "" : `, through ${profile.sender.name}`;
+  const evidence = `no report since ${new Date(lastMs).toISOString()}${usual}${through}`;
   if (is === "late") return { state: "suspect", reason: reportReasons.late, evidence };
   // A heartbeat that arrived after the next report was due shows that the host is alive.
   if (lastHeartbeatMs > lastMs + (intervalMs ?? 0))

@@ -103,6 +103,8 @@ export interface ReportDeadlinesDeps {
   readonly isDown: (key: string) => boolean;
   /** Whether this broker may have missed reports since a time. */
   readonly mayHaveMissed: (sinceMs: number) => boolean;
+  /** Whether a host's late report is still in the queue of its sender. By default none is. */
+  readonly isQueued?: (key: string) => boolean;
 }
 
 /** What is known of a host that was reporting before this broker began to watch it. */
@@ -289,6 +291,7 @@ export class ReportDeadlines {
     for (const [key, host] of this.#hosts) {
       this.#dueMs = Math.min(this.#dueMs, host.dueMs);
       if (knownMs < host.lateMs) continue;
+      if (host.is === "regular" && !host.hasEnded && this.#deps.isQueued?.(key) === true) continue;
       if (host.is === "silent") {
         // The end marker may arrive after the host was already marked as silent.
         if (host.hasEnded) ended.push(key);

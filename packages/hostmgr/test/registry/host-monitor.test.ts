@@ -687,3 +687,27 @@ it("replaces the host that was silent longest by one that reports, at the limit"
     "new",
   ]);
 });
+
+it("machines take the places of functions on every broker, and are counted when they find none", async () => {
+  await using world = new Brokers(["a", "b"], () => "a", { registry: { hostsMax: 3 } }, []);
+  const { monitor } = world.broker("a");
+  const see = (hostId: string, kind: "instance" | "machine") =>
+    monitor.see({ source: "report", hostId, kind, atMs: world.clock.now() });
+  const keysOf = (id: string) => [...world.broker(id).monitor.hosts].map(({ key }) => key).sort();
+  world.start();
+  for (const key of ["f1", "f2", "f3", "f4"]) see(key, "instance");
+  await world.clock.advance(15_000);
+  expect([keysOf("b"), monitor.stats().unwatched]).toEqual([["f1", "f2", "f3"], 0]);
+
+  for (const key of ["m1", "m2", "m3", "m4"]) see(key, "machine");
+  await world.clock.advance(15_000);
+  const machines = ["m1", "m2", "m3"];
+  expect([keysOf("a"), keysOf("b"), monitor.stats().unwatched]).toEqual([machines, machines, 1]);
+
+  // A machine keeps its place however long it is silent, or its alert would end.
+  await world.clock.advance(3_600_000);
+  expect([see("m4", "machine"), see("f1", "instance")]).toEqual([undefined, undefined]);
+  monitor.unsee("m1", "report");
+  see("m4", "machine");
+  expect([keysOf("a"), monitor.stats().unwatched]).toEqual([["m2", "m3", "m4"], 0]);
+});

@@ -118,8 +118,17 @@ describe("a host", () => {
     expect(registry.judge(3, () => false)).toEqual([]);
   });
 
-  it("is forgotten after a day, unless it is listed", () => {
+  it("that is down stays so, also beyond the lease of its reports", () => {
     const registry = new HostRegistry();
+    see(registry, { source: "report", leaseMs: 2 * day });
+    check(registry, "ccc");
+    registry.judge(0);
+    expect(states(registry, 30 * day)).toEqual([]);
+    expect(registry.host("web-1")?.state).toBe("down");
+  });
+
+  it("is forgotten after `forgetAfterMs`, unless it is listed", () => {
+    const registry = new HostRegistry({ forgetAfterMs: day });
     see(registry);
     see(registry, { hostId: "db-1", source: "file" });
     for (const key of ["web-1", "db-1"]) check(registry, "ccc", 0, key);

@@ -273,6 +273,7 @@ const allowedRoles = new Map<string, Allowed>([
   ["mon.v1.HostPeerService/AskForAlarm", peers],
   ["mon.v1.HostPeerService/CallDown", peers],
   ["mon.v1.HostPeerService/ListOwnRejections", peers],
+  ["mon.v1.HostPeerService/GetSenderViews", peers],
   ["mon.v1.ScanPeerService/BeginScan", peers],
   ["mon.v1.ScanPeerService/TellScans", peers],
   ["mon.v1.ScanPeerService/EndScan", peers],

@@ -114,10 +114,11 @@ export class AccessControl {
     const authorization =
       sessionToken === undefined ? request.headers.authorization : `Bearer ${sessionToken}`;
     const { address, certified, principal } = connection;
+    const call = { operation, address, headers: request.headers, connection };
     if (principal !== undefined && connection.authorization === authorization) {
       const answer = this.#access.readmit(operation, principal, nowMs);
       if (!("code" in answer))
-        return new Caller(this.#callers, { operation, address }, withProxyUser(answer, operation, request));
+        return new Caller(this.#callers, call, withProxyUser(answer, operation, request));
       // The caller's role may have changed, or the operation may need none, so the full check runs again.
       connection.principal = undefined;
     }
@@ -129,7 +130,7 @@ export class AccessControl {
       connection.principal = answer;
     }
     const named = "code" in answer ? answer : withProxyUser(answer, operation, request);
-    return new Caller(this.#callers, { operation, address }, named);
+    return new Caller(this.#callers, call, named);
   }
 
   #tokens(): Tokens | undefined {

@@ -28,6 +28,8 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonCopiesMissing: ["copies_missing"],
   MonBrokerIsolated: ["broker_isolated"],
   ManyHostsSilent: ["hosts_suspect", "hosts_silent", "hosts_unheard"],
+  SenderLate: ["sender_late"],
+  MonHostsUnwatched: ["hosts_unwatched"],
   ManyHostsDown: ["hosts_silent", "hosts_unheard"],
 };
 

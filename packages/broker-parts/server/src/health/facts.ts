@@ -67,6 +67,10 @@ export interface SilenceFacts {
   readonly unheardSinceMs: number | undefined;
   /** The hosts that are overdue but not down yet. */
   readonly suspect?: readonly string[];
+  /** The senders that are silent or far behind, with their hosts, the one with the most hosts first. */
+  readonly lateSenders?: readonly { readonly name: string; readonly hosts: readonly string[] }[];
+  /** How many machines have no place among the watched hosts, and the number of places. */
+  readonly unwatched?: { readonly hosts: number; readonly hostsMax: number };
   /** Since when this member of a cluster has reached neither peers nor hosts. */
   readonly isolatedSinceMs?: number | undefined;
   /** The ids under which several machines report. */

@@ -32,6 +32,8 @@ export const findingKinds = [
   "host_list",
   "broker_isolated",
   "hosts_unheard",
+  "hosts_unwatched",
+  "sender_late",
   "hosts_silent",
   "hosts_suspect",
   "hosts_alert",

@@ -9,9 +9,11 @@ const day = 86_400_000;
 
 /** What is wrong with hosts that report to this broker or its cluster. */
 export function hostFindings(facts: SilenceFacts, nowMs: number): readonly Finding[] {
-  const { isolatedSinceMs, suspect = [], mixed = [] } = facts;
+  const { isolatedSinceMs, suspect = [], lateSenders = [], unwatched, mixed = [] } = facts;
   return [
     ...(isolatedSinceMs === undefined ? [] : [isolationFinding(isolatedSinceMs, nowMs)]),
+    ...(lateSenders.length === 0 ? [] : [senderFinding(lateSenders)]),
+    ...(unwatched === undefined || unwatched.hosts === 0 ? [] : [unwatchedFinding(unwatched)]),
     ...silenceFindings(facts, nowMs),
     ...(suspect.length === 0 ? [] : [suspectFinding(suspect)]),
     ...mixed.map(mixedFinding),
@@ -25,6 +27,31 @@ function isolationFinding(sinceMs: number, nowMs: number): Finding {
     summary: `this broker has reached neither other brokers nor hosts since ${timeText(sinceMs, nowMs)}`,
     meaning: "it cannot tell whether hosts are down, and shows them as suspect",
     remedy: "check the network of this broker; if the hosts are down, run `monctl hosts force`",
+    brokerIds: [],
+  };
+}
+
+function senderFinding(senders: NonNullable<SilenceFacts["lateSenders"]>): Finding {
+  const hosts = senders.flatMap((sender) => sender.hosts);
+  const names = listed(senders.map(({ name }) => name));
+  return {
+    kind: "sender_late",
+    severity: "warning",
+    summary: `${counted(senders.length, "sender")} of ${counted(hosts.length, "host")} silent or far behind: ${names}`,
+    meaning: `nothing current is known of ${listed(hosts)}`,
+    remedy: "check that the sender runs, and that its queue to the brokers drains",
+    brokerIds: [],
+  };
+}
+
+function unwatchedFinding({ hosts, hostsMax }: NonNullable<SilenceFacts["unwatched"]>): Finding {
+  return {
+    kind: "hosts_unwatched",
+    severity: "warning",
+    summary: `${counted(hosts, "machine")} not watched, because this broker has reached its limit of ${hostsMax} hosts`,
+    meaning: "their samples are stored, but no alert fires when they stop",
+    remedy:
+      "remove the machines that will not return with `monctl hosts remove`, or give the broker more memory",
     brokerIds: [],
   };
 }

@@ -130,7 +130,7 @@ export class MonitorHandlers {
       yield* answerReports(batches, {
         intake: this.#deps.intake.native,
         scrapeIntake: this.#deps.scrapeIntake,
-        sending: this.#sendingOf(caller, context.requestHeader.get(bootIdHeader)),
+        sending: this.#sendingOf(caller, context.requestHeader.get(bootIdHeader), "stream"),
         admission: new Admission(connectionBudget, budget),
         acked: (durationMs) => telemetry.ackLatency.record(durationMs),
         refused: (reports) => this.#countRefused(reports, caller),
@@ -155,7 +155,7 @@ export class MonitorHandlers {
     const call = new ReportCall(request, response, {
       intake: this.#deps.intake.native,
       scrapeIntake: this.#deps.scrapeIntake,
-      sending: this.#sendingOf(connection.caller, request.headers[bootIdHeader]),
+      sending: this.#sendingOf(connection.caller, request.headers[bootIdHeader], "stream"),
       admission: new Admission(connection.budget, budget),
       assertAllowed: () => connection.caller?.assertAllowed(),
       acked: (durationMs) => telemetry.ackLatency.record(durationMs),
@@ -194,7 +194,7 @@ export class MonitorHandlers {
       this.#countRefused(reports.length, caller);
       return refusedOutcome(reports.length, refusal);
     }
-    const sending = this.#sendingOf(caller, context.requestHeader.get(bootIdHeader), "always");
+    const sending = this.#sendingOf(caller, context.requestHeader.get(bootIdHeader), "push");
     try {
       const outcome = await this.#deps.intake.native.submit(reports, sending(mayQueue(batch)));
       telemetry.ackLatency.record(performance.now() - arrivedAt);
@@ -204,15 +204,25 @@ export class MonitorHandlers {
     }
   }
 
-  /** Returns the options for a caller's batches. Streams get no check for conflicts. */
+  /** Returns the options for a caller's batches. Only pushes are checked for conflicts, and only a stream counts as one sender. */
   #sendingOf(
     caller: Caller | undefined,
     bootId: string | string[] | null | undefined,
-    conflictCheck?: CheckedSender["conflictCheck"],
+    call: "push" | "stream",
   ): Sending {
     const { judgeOf } = this.#deps;
     const judge = caller && judgeOf?.(caller.address, typeof bootId === "string" ? bootId : undefined);
-    const sender = { ...senderOf(caller), conflictCheck };
+    const sender: CheckedSender =
+      call === "push"
+        ? { ...senderOf(caller), conflictCheck: "always" }
+        : {
+            ...senderOf(caller),
+            link: caller && {
+              name: `an agent at ${caller.address.replace(/^::ffff:/, "")}`,
+              connection: undefined,
+              isStream: true,
+            },
+          };
     const mayReportFor = caller?.mayReportFor;
     return (mayQueue) => ({ mayReportFor, mayQueue, judge, sender });
   }

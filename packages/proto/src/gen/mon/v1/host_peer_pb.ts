@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/host_peer.proto.
  */
 export const file_mon_v1_host_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChZtb24vdjEvaG9zdF9wZWVyLnByb3RvEgZtb24udjEiVwoSVGVsbE9mSG9zdHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSHwoFd29yZHMYAiADKAsyEC5tb24udjEuSG9zdFdvcmQSDwoHdGltZV9tcxgDIAEoAyJQChNUZWxsT2ZIb3N0c1Jlc3BvbnNlEiMKBWZhdGVzGAEgAygOMhQubW9uLnYxLkhvc3RXb3JkRmF0ZRIUCgx1bnJlcGxpY2F0ZWQYAiADKA0ipQMKCEhvc3RXb3JkEgsKA2tleRgBIAEoCRIoCghzaWdodGluZxgCIAEoCzIULm1vbi52MS5Ib3N0U2lnaHRpbmdIABIWCgxoZWFydGJlYXRfbXMYAyABKANIABIkCgZ1bnNlZW4YBCABKA4yEi5tb24udjEuSG9zdFNvdXJjZUgAEiwKCm1haW50YWluZWQYBSABKAsyFi5tb24udjEuSG9zdE1haW50YWluZWRIABIkCgZsYWJlbHMYBiABKAsyEi5tb24udjEuSG9zdExhYmVsc0gAEiQKBm1lbW9yeRgHIAEoCzISLm1vbi52MS5Ib3N0TWVtb3J5SAASKAoIcmVwb3J0ZWQYCCABKAsyFC5tb24udjEuSG9zdFJlcG9ydGVkSAASKwoNc2VyaWVzX2xhYmVscxgJIAEoCzISLm1vbi52MS5Ib3N0TGFiZWxzSAASLwoIaWRlbnRpdHkYCiABKAsyGy5tb24udjEuSG9zdE1hY2hpbmVJZGVudGl0eUgAEhoKEGFnZW50X3N0b3BwZWRfbXMYCyABKANIAEIGCgR3b3JkIvQBCgxIb3N0U2lnaHRpbmcSIgoGc291cmNlGAEgASgOMhIubW9uLnYxLkhvc3RTb3VyY2USDwoHYWRkcmVzcxgCIAEoCRIPCgdob3N0X2lkGAMgASgJEiIKBmxhYmVscxgEIAEoCzISLm1vbi52MS5Ib3N0TGFiZWxzEhUKDWFnZW50X3ZlcnNpb24YBSABKAkSEAoIbGVhc2VfbXMYBiABKAQSDQoFYXRfbXMYByABKAMSHgoEa2luZBgIIAEoDjIQLm1vbi52MS5Ib3N0S2luZBIiCgZvcmlnaW4YCSABKA4yEi5tb24udjEuSG9zdE9yaWdpbiJGChNIb3N0TWFjaGluZUlkZW50aXR5Eg4KBnNvdXJjZRgBIAEoCRIOCgZsYWJlbHMYAiABKAkSDwoHYm9vdF9tcxgDIAEoAyJlCgxIb3N0UmVwb3J0ZWQSDQoFYXRfbXMYASABKAMSEAoIZGVsYXlfbXMYAiABKAMSEwoLaW50ZXJ2YWxfbXMYAyABKAQSDgoGYWdlX21zGAQgASgEEg8KB2lzX2xhc3QYBSABKAgiPgoOSG9zdE1haW50YWluZWQSLAoLbWFpbnRlbmFuY2UYASABKAsyFy5tb24udjEuSG9zdE1haW50ZW5hbmNlIuMBCgpIb3N0TWVtb3J5EicKBmNoZWNrcxgBIAMoCzIXLm1vbi52MS5Ib3N0Q2hlY2tNZW1vcnkSIQoFc3RyaXAYAiADKAsyEi5tb24udjEuQ2hlY2tQb2ludBIrCgt0cmFuc2l0aW9ucxgDIAMoCzIWLm1vbi52MS5Ib3N0VHJhbnNpdGlvbhIpCgdzb3VyY2VzGAQgAygLMhgubW9uLnYxLkhvc3RTb3VyY2VNZW1vcnkSFgoObGFzdF9yZXBvcnRfbXMYBSABKAMSGQoRbGFzdF9oZWFydGJlYXRfbXMYBiABKAMiWAoPSG9zdENoZWNrTWVtb3J5EiAKBWNoZWNrGAEgASgLMhEubW9uLnYxLkhvc3RDaGVjaxIRCglzdWNjZXNzZXMYAiABKA0SEAoIZmFpbHVyZXMYAyABKA0iWQoQSG9zdFNvdXJjZU1lbW9yeRIiCgZzb3VyY2UYASABKA4yEi5tb24udjEuSG9zdFNvdXJjZRIPCgdzZWVuX21zGAIgASgDEhAKCGxlYXNlX21zGAMgASgEIjEKEUFza0Zvckhvc3RSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSCwoDa2V5GAIgASgJIlsKEkFza0Zvckhvc3RSZXNwb25zZRIhCgRob3N0GAEgASgLMhMubW9uLnYxLldhdGNoZWRIb3N0EiIKBm1lbW9yeRgCIAEoCzISLm1vbi52MS5Ib3N0TWVtb3J5IkgKEkFza0ZvclNpZ25zUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEgwKBGtleXMYAiADKAkSEwoLd2l0aF9zdHJpcHMYAyABKAgiNwoTQXNrRm9yU2lnbnNSZXNwb25zZRIgCgVob3N0cxgBIAMoCzIRLm1vbi52MS5Ib3N0U2lnbnMibgoJSG9zdFNpZ25zEgsKA2tleRgBIAEoCRIWCg5sYXN0X3JlcG9ydF9tcxgCIAEoAxIZChFsYXN0X2hlYXJ0YmVhdF9tcxgDIAEoAxIhCgVzdHJpcBgEIAMoCzISLm1vbi52MS5DaGVja1BvaW50IjEKEUxvb2tBdEhvc3RSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSCwoDa2V5GAIgASgJIjYKEkxvb2tBdEhvc3RSZXNwb25zZRIgCgVzdGF0ZRgBIAEoDjIRLm1vbi52MS5Ib3N0U3RhdGUiJQoSQXNrRm9yQWxhcm1SZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkiNwoTQXNrRm9yQWxhcm1SZXNwb25zZRIgCgVhbGFybRgBIAEoCzIRLm1vbi52MS5Ib3N0QWxhcm0iIgoPQ2FsbERvd25SZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkiSAoQQ2FsbERvd25SZXNwb25zZRIgCgVhbGFybRgBIAEoCzIRLm1vbi52MS5Ib3N0QWxhcm0SEgoKaG9zdHNfZG93bhgCIAEoBCJPChhMaXN0T3duUmVqZWN0aW9uc1JlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIPCgdob3N0X2lkGAIgASgJEhEKCXN1bW1hcml6ZRgDIAEoCCJDChlMaXN0T3duUmVqZWN0aW9uc1Jlc3BvbnNlEiYKBmdyb3VwcxgBIAMoCzIWLm1vbi52MS5SZWplY3Rpb25Hcm91cCqCAQoMSG9zdFdvcmRGYXRlEh4KGkhPU1RfV09SRF9GQVRFX1VOU1BFQ0lGSUVEEAASGAoUSE9TVF9XT1JEX0ZBVEVfVEFLRU4QARIaChZIT1NUX1dPUkRfRkFURV9SRUZVU0VEEAISHAoYSE9TVF9XT1JEX0ZBVEVfRUxTRVdIRVJFEAMqVQoKSG9zdE9yaWdpbhIbChdIT1NUX09SSUdJTl9VTlNQRUNJRklFRBAAEhUKEUhPU1RfT1JJR0lOX1BST0JFEAESEwoPSE9TVF9PUklHSU5fT1dOEAIqgQEKCEhvc3RLaW5kEhkKFUhPU1RfS0lORF9VTlNQRUNJRklFRBAAEhUKEUhPU1RfS0lORF9ISVNUT1JZEAESFAoQSE9TVF9LSU5EX1NFTkRFUhACEhYKEkhPU1RfS0lORF9JTlNUQU5DRRADEhUKEUhPU1RfS0lORF9NQUNISU5FEAQyjAQKD0hvc3RQZWVyU2VydmljZRJGCgtUZWxsT2ZIb3N0cxIaLm1vbi52MS5UZWxsT2ZIb3N0c1JlcXVlc3QaGy5tb24udjEuVGVsbE9mSG9zdHNSZXNwb25zZRJDCgpBc2tGb3JIb3N0EhkubW9uLnYxLkFza0Zvckhvc3RSZXF1ZXN0GhoubW9uLnYxLkFza0Zvckhvc3RSZXNwb25zZRJGCgtBc2tGb3JTaWducxIaLm1vbi52MS5Bc2tGb3JTaWduc1JlcXVlc3QaGy5tb24udjEuQXNrRm9yU2lnbnNSZXNwb25zZRJDCgpMb29rQXRIb3N0EhkubW9uLnYxLkxvb2tBdEhvc3RSZXF1ZXN0GhoubW9uLnYxLkxvb2tBdEhvc3RSZXNwb25zZRJGCgtBc2tGb3JBbGFybRIaLm1vbi52MS5Bc2tGb3JBbGFybVJlcXVlc3QaGy5tb24udjEuQXNrRm9yQWxhcm1SZXNwb25zZRI9CghDYWxsRG93bhIXLm1vbi52MS5DYWxsRG93blJlcXVlc3QaGC5tb24udjEuQ2FsbERvd25SZXNwb25zZRJYChFMaXN0T3duUmVqZWN0aW9ucxIgLm1vbi52MS5MaXN0T3duUmVqZWN0aW9uc1JlcXVlc3QaIS5tb24udjEuTGlzdE93blJlamVjdGlvbnNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_fleet, file_mon_v1_host]);
+  fileDesc("ChZtb24vdjEvaG9zdF9wZWVyLnByb3RvEgZtb24udjEiVwoSVGVsbE9mSG9zdHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSHwoFd29yZHMYAiADKAsyEC5tb24udjEuSG9zdFdvcmQSDwoHdGltZV9tcxgDIAEoAyJQChNUZWxsT2ZIb3N0c1Jlc3BvbnNlEiMKBWZhdGVzGAEgAygOMhQubW9uLnYxLkhvc3RXb3JkRmF0ZRIUCgx1bnJlcGxpY2F0ZWQYAiADKA0ipQMKCEhvc3RXb3JkEgsKA2tleRgBIAEoCRIoCghzaWdodGluZxgCIAEoCzIULm1vbi52MS5Ib3N0U2lnaHRpbmdIABIWCgxoZWFydGJlYXRfbXMYAyABKANIABIkCgZ1bnNlZW4YBCABKA4yEi5tb24udjEuSG9zdFNvdXJjZUgAEiwKCm1haW50YWluZWQYBSABKAsyFi5tb24udjEuSG9zdE1haW50YWluZWRIABIkCgZsYWJlbHMYBiABKAsyEi5tb24udjEuSG9zdExhYmVsc0gAEiQKBm1lbW9yeRgHIAEoCzISLm1vbi52MS5Ib3N0TWVtb3J5SAASKAoIcmVwb3J0ZWQYCCABKAsyFC5tb24udjEuSG9zdFJlcG9ydGVkSAASKwoNc2VyaWVzX2xhYmVscxgJIAEoCzISLm1vbi52MS5Ib3N0TGFiZWxzSAASLwoIaWRlbnRpdHkYCiABKAsyGy5tb24udjEuSG9zdE1hY2hpbmVJZGVudGl0eUgAEhoKEGFnZW50X3N0b3BwZWRfbXMYCyABKANIAEIGCgR3b3JkIoQCCgxIb3N0U2lnaHRpbmcSIgoGc291cmNlGAEgASgOMhIubW9uLnYxLkhvc3RTb3VyY2USDwoHYWRkcmVzcxgCIAEoCRIPCgdob3N0X2lkGAMgASgJEiIKBmxhYmVscxgEIAEoCzISLm1vbi52MS5Ib3N0TGFiZWxzEhUKDWFnZW50X3ZlcnNpb24YBSABKAkSEAoIbGVhc2VfbXMYBiABKAQSDQoFYXRfbXMYByABKAMSHgoEa2luZBgIIAEoDjIQLm1vbi52MS5Ib3N0S2luZBIiCgZvcmlnaW4YCSABKA4yEi5tb24udjEuSG9zdE9yaWdpbhIOCgZzZW5kZXIYCiABKAkiRgoTSG9zdE1hY2hpbmVJZGVudGl0eRIOCgZzb3VyY2UYASABKAkSDgoGbGFiZWxzGAIgASgJEg8KB2Jvb3RfbXMYAyABKAMiZQoMSG9zdFJlcG9ydGVkEg0KBWF0X21zGAEgASgDEhAKCGRlbGF5X21zGAIgASgDEhMKC2ludGVydmFsX21zGAMgASgEEg4KBmFnZV9tcxgEIAEoBBIPCgdpc19sYXN0GAUgASgIIj4KDkhvc3RNYWludGFpbmVkEiwKC21haW50ZW5hbmNlGAEgASgLMhcubW9uLnYxLkhvc3RNYWludGVuYW5jZSLjAQoKSG9zdE1lbW9yeRInCgZjaGVja3MYASADKAsyFy5tb24udjEuSG9zdENoZWNrTWVtb3J5EiEKBXN0cmlwGAIgAygLMhIubW9uLnYxLkNoZWNrUG9pbnQSKwoLdHJhbnNpdGlvbnMYAyADKAsyFi5tb24udjEuSG9zdFRyYW5zaXRpb24SKQoHc291cmNlcxgEIAMoCzIYLm1vbi52MS5Ib3N0U291cmNlTWVtb3J5EhYKDmxhc3RfcmVwb3J0X21zGAUgASgDEhkKEWxhc3RfaGVhcnRiZWF0X21zGAYgASgDIlgKD0hvc3RDaGVja01lbW9yeRIgCgVjaGVjaxgBIAEoCzIRLm1vbi52MS5Ib3N0Q2hlY2sSEQoJc3VjY2Vzc2VzGAIgASgNEhAKCGZhaWx1cmVzGAMgASgNIlkKEEhvc3RTb3VyY2VNZW1vcnkSIgoGc291cmNlGAEgASgOMhIubW9uLnYxLkhvc3RTb3VyY2USDwoHc2Vlbl9tcxgCIAEoAxIQCghsZWFzZV9tcxgDIAEoBCIxChFBc2tGb3JIb3N0UmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEgsKA2tleRgCIAEoCSJbChJBc2tGb3JIb3N0UmVzcG9uc2USIQoEaG9zdBgBIAEoCzITLm1vbi52MS5XYXRjaGVkSG9zdBIiCgZtZW1vcnkYAiABKAsyEi5tb24udjEuSG9zdE1lbW9yeSJIChJBc2tGb3JTaWduc1JlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIMCgRrZXlzGAIgAygJEhMKC3dpdGhfc3RyaXBzGAMgASgIIjcKE0Fza0ZvclNpZ25zUmVzcG9uc2USIAoFaG9zdHMYASADKAsyES5tb24udjEuSG9zdFNpZ25zIm4KCUhvc3RTaWducxILCgNrZXkYASABKAkSFgoObGFzdF9yZXBvcnRfbXMYAiABKAMSGQoRbGFzdF9oZWFydGJlYXRfbXMYAyABKAMSIQoFc3RyaXAYBCADKAsyEi5tb24udjEuQ2hlY2tQb2ludCIxChFMb29rQXRIb3N0UmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEgsKA2tleRgCIAEoCSI2ChJMb29rQXRIb3N0UmVzcG9uc2USIAoFc3RhdGUYASABKA4yES5tb24udjEuSG9zdFN0YXRlIiUKEkFza0ZvckFsYXJtUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIjcKE0Fza0ZvckFsYXJtUmVzcG9uc2USIAoFYWxhcm0YASABKAsyES5tb24udjEuSG9zdEFsYXJtIiIKD0NhbGxEb3duUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIkgKEENhbGxEb3duUmVzcG9uc2USIAoFYWxhcm0YASABKAsyES5tb24udjEuSG9zdEFsYXJtEhIKCmhvc3RzX2Rvd24YAiABKAQiTwoYTGlzdE93blJlamVjdGlvbnNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSDwoHaG9zdF9pZBgCIAEoCRIRCglzdW1tYXJpemUYAyABKAgiQwoZTGlzdE93blJlamVjdGlvbnNSZXNwb25zZRImCgZncm91cHMYASADKAsyFi5tb24udjEuUmVqZWN0aW9uR3JvdXAiUwoVR2V0U2VuZGVyVmlld3NSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSKQoJcXVlc3Rpb25zGAIgAygLMhYubW9uLnYxLlNlbmRlclF1ZXN0aW9uIlUKDlNlbmRlclF1ZXN0aW9uEgsKA2tleRgBIAEoCRIOCgZzZW5kZXIYAiABKAkSEwoLaW50ZXJ2YWxfbXMYAyABKAESEQoJd2l0bmVzc2VzGAQgAygJIjsKFkdldFNlbmRlclZpZXdzUmVzcG9uc2USIQoFdmlld3MYASADKAsyEi5tb24udjEuU2VuZGVyVmlldyLNAQoKU2VuZGVyVmlldxILCgNrZXkYASABKAkSDgoGc2VuZGVyGAIgASgJEhEKCXdpdG5lc3NlcxgDIAMoCRIQCghpc19ndWVzcxgEIAEoCBIQCghxdWlldF9tcxgFIAEoARIQCghhaGVhZF9tcxgGIAEoARISCgpsYWdnaW5nX21zGAcgASgBEhMKBm93bl9tcxgIIAEoAUgAiAEBEhEKCW5ld2VzdF9tcxgJIAEoARISCgpyZXN1bWVkX21zGAogASgBQgkKB19vd25fbXMqggEKDEhvc3RXb3JkRmF0ZRIeChpIT1NUX1dPUkRfRkFURV9VTlNQRUNJRklFRBAAEhgKFEhPU1RfV09SRF9GQVRFX1RBS0VOEAESGgoWSE9TVF9XT1JEX0ZBVEVfUkVGVVNFRBACEhwKGEhPU1RfV09SRF9GQVRFX0VMU0VXSEVSRRADKlUKCkhvc3RPcmlnaW4SGwoXSE9TVF9PUklHSU5fVU5TUEVDSUZJRUQQABIVChFIT1NUX09SSUdJTl9QUk9CRRABEhMKD0hPU1RfT1JJR0lOX09XThACKoEBCghIb3N0S2luZBIZChVIT1NUX0tJTkRfVU5TUEVDSUZJRUQQABIVChFIT1NUX0tJTkRfSElTVE9SWRABEhQKEEhPU1RfS0lORF9TRU5ERVIQAhIWChJIT1NUX0tJTkRfSU5TVEFOQ0UQAxIVChFIT1NUX0tJTkRfTUFDSElORRAEMt0ECg9Ib3N0UGVlclNlcnZpY2USRgoLVGVsbE9mSG9zdHMSGi5tb24udjEuVGVsbE9mSG9zdHNSZXF1ZXN0GhsubW9uLnYxLlRlbGxPZkhvc3RzUmVzcG9uc2USQwoKQXNrRm9ySG9zdBIZLm1vbi52MS5Bc2tGb3JIb3N0UmVxdWVzdBoaLm1vbi52MS5Bc2tGb3JIb3N0UmVzcG9uc2USRgoLQXNrRm9yU2lnbnMSGi5tb24udjEuQXNrRm9yU2lnbnNSZXF1ZXN0GhsubW9uLnYxLkFza0ZvclNpZ25zUmVzcG9uc2USQwoKTG9va0F0SG9zdBIZLm1vbi52MS5Mb29rQXRIb3N0UmVxdWVzdBoaLm1vbi52MS5Mb29rQXRIb3N0UmVzcG9uc2USRgoLQXNrRm9yQWxhcm0SGi5tb24udjEuQXNrRm9yQWxhcm1SZXF1ZXN0GhsubW9uLnYxLkFza0ZvckFsYXJtUmVzcG9uc2USPQoIQ2FsbERvd24SFy5tb24udjEuQ2FsbERvd25SZXF1ZXN0GhgubW9uLnYxLkNhbGxEb3duUmVzcG9uc2USWAoRTGlzdE93blJlamVjdGlvbnMSIC5tb24udjEuTGlzdE93blJlamVjdGlvbnNSZXF1ZXN0GiEubW9uLnYxLkxpc3RPd25SZWplY3Rpb25zUmVzcG9uc2USTwoOR2V0U2VuZGVyVmlld3MSHS5tb24udjEuR2V0U2VuZGVyVmlld3NSZXF1ZXN0Gh4ubW9uLnYxLkdldFNlbmRlclZpZXdzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_fleet, file_mon_v1_host]);
 
 /**
  * Events of hosts.
@@ -255,6 +255,13 @@ export type HostSighting = Message<"mon.v1.HostSighting"> & {
    * @generated from field: mon.v1.HostOrigin origin = 9;
    */
   origin: HostOrigin;
+
+  /**
+   * The name of the program that has forwarded its report; empty unless that forwards other hosts too.
+   *
+   * @generated from field: string sender = 10;
+   */
+  sender: string;
 };
 
 /**
@@ -846,6 +853,181 @@ export const ListOwnRejectionsResponseSchema: GenMessage<ListOwnRejectionsRespon
   messageDesc(file_mon_v1_host_peer, 22);
 
 /**
+ * Hosts whose reports are missing.
+ *
+ * @generated from message mon.v1.GetSenderViewsRequest
+ */
+export type GetSenderViewsRequest = Message<"mon.v1.GetSenderViewsRequest"> & {
+  /**
+   * The caller.
+   *
+   * @generated from field: string node_id = 1;
+   */
+  nodeId: string;
+
+  /**
+   * At most 1,000.
+   *
+   * @generated from field: repeated mon.v1.SenderQuestion questions = 2;
+   */
+  questions: SenderQuestion[];
+};
+
+/**
+ * Describes the message mon.v1.GetSenderViewsRequest.
+ * Use `create(GetSenderViewsRequestSchema)` to create a new message.
+ */
+export const GetSenderViewsRequestSchema: GenMessage<GetSenderViewsRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_host_peer, 23);
+
+/**
+ * A host whose reports are missing.
+ *
+ * @generated from message mon.v1.SenderQuestion
+ */
+export type SenderQuestion = Message<"mon.v1.SenderQuestion"> & {
+  /**
+   * Its key.
+   *
+   * @generated from field: string key = 1;
+   */
+  key: string;
+
+  /**
+   * The name of its sender.
+   *
+   * @generated from field: string sender = 2;
+   */
+  sender: string;
+
+  /**
+   * How often it reports, in milliseconds.
+   *
+   * @generated from field: double interval_ms = 3;
+   */
+  intervalMs: number;
+
+  /**
+   * Other hosts of its sender.
+   *
+   * @generated from field: repeated string witnesses = 4;
+   */
+  witnesses: string[];
+};
+
+/**
+ * Describes the message mon.v1.SenderQuestion.
+ * Use `create(SenderQuestionSchema)` to create a new message.
+ */
+export const SenderQuestionSchema: GenMessage<SenderQuestion> = /*@__PURE__*/
+  messageDesc(file_mon_v1_host_peer, 24);
+
+/**
+ * The views of the receiver.
+ *
+ * @generated from message mon.v1.GetSenderViewsResponse
+ */
+export type GetSenderViewsResponse = Message<"mon.v1.GetSenderViewsResponse"> & {
+  /**
+   * One for each host of whose sender the receiver has seen anything.
+   *
+   * @generated from field: repeated mon.v1.SenderView views = 1;
+   */
+  views: SenderView[];
+};
+
+/**
+ * Describes the message mon.v1.GetSenderViewsResponse.
+ * Use `create(GetSenderViewsResponseSchema)` to create a new message.
+ */
+export const GetSenderViewsResponseSchema: GenMessage<GetSenderViewsResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_host_peer, 25);
+
+/**
+ * What a broker has seen of a host's sender. A report's due time is its timestamp plus the usual delay of its host.
+ *
+ * @generated from message mon.v1.SenderView
+ */
+export type SenderView = Message<"mon.v1.SenderView"> & {
+  /**
+   * The key of the host.
+   *
+   * @generated from field: string key = 1;
+   */
+  key: string;
+
+  /**
+   * The name of the sender.
+   *
+   * @generated from field: string sender = 2;
+   */
+  sender: string;
+
+  /**
+   * Some other hosts of the sender.
+   *
+   * @generated from field: repeated string witnesses = 3;
+   */
+  witnesses: string[];
+
+  /**
+   * Whether the broker has found the sender only by its name.
+   *
+   * @generated from field: bool is_guess = 4;
+   */
+  isGuess: boolean;
+
+  /**
+   * The time since the sender's last request, in milliseconds.
+   *
+   * @generated from field: double quiet_ms = 5;
+   */
+  quietMs: number;
+
+  /**
+   * The time since the latest due time of any report, in milliseconds.
+   *
+   * @generated from field: double ahead_ms = 6;
+   */
+  aheadMs: number;
+
+  /**
+   * The time since the due time of the report that has recently lagged most, in milliseconds; 0 if none has.
+   *
+   * @generated from field: double lagging_ms = 7;
+   */
+  laggingMs: number;
+
+  /**
+   * The time since the due time of the host's last sign of life, in milliseconds; absent if the broker has had none.
+   *
+   * @generated from field: optional double own_ms = 8;
+   */
+  ownMs?: number | undefined;
+
+  /**
+   * The time since the newest timestamp of any report, in milliseconds.
+   *
+   * @generated from field: double newest_ms = 9;
+   */
+  newestMs: number;
+
+  /**
+   * The time since the due time of the first report after the last gap, in milliseconds.
+   *
+   * @generated from field: double resumed_ms = 10;
+   */
+  resumedMs: number;
+};
+
+/**
+ * Describes the message mon.v1.SenderView.
+ * Use `create(SenderViewSchema)` to create a new message.
+ */
+export const SenderViewSchema: GenMessage<SenderView> = /*@__PURE__*/
+  messageDesc(file_mon_v1_host_peer, 26);
+
+/**
  * The result of an event.
  *
  * @generated from enum mon.v1.HostWordFate
@@ -1064,6 +1246,16 @@ export const HostPeerService: GenService<{
     methodKind: "unary";
     input: typeof ListOwnRejectionsRequestSchema;
     output: typeof ListOwnRejectionsResponseSchema;
+  },
+  /**
+   * What the receiver has seen of the programs that forward the reports of some hosts.
+   *
+   * @generated from rpc mon.v1.HostPeerService.GetSenderViews
+   */
+  getSenderViews: {
+    methodKind: "unary";
+    input: typeof GetSenderViewsRequestSchema;
+    output: typeof GetSenderViewsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_mon_v1_host_peer, 0);

@@ -1,0 +1,123 @@
+import { describe, expect, it } from "vitest";
+import { intervalMs, Sender, SenderWorld, type Transport } from "./support/sender-world.ts";
+
+const minute = 60_000;
+const name = "Prometheus at 127.0.0.1";
+const transports: Transport[] = [1, 3].flatMap((brokers) =>
+  [true, false].flatMap((keepsAlive) => [0, 4_500].map((batchMs) => ({ brokers, keepsAlive, batchMs }))),
+);
+
+describe.each(transports)(
+  "with $brokers brokers, keep-alive $keepsAlive and batches of $batchMs ms",
+  (transport) => {
+    async function running(...senders: Sender[]): Promise<SenderWorld> {
+      const world = new SenderWorld(transport, senders);
+      await world.pass(4 * minute);
+      expect([world.down, world.suspected, world.lateSenders]).toEqual([[], [], []]);
+      return world;
+    }
+
+    /** Senders of one address differ by their connections or their requests. Without both, only a label tells them apart. */
+    const labelsOf = (site: string) => (transport.keepsAlive || transport.batchMs > 0 ? {} : { site });
+    const nameOf = (site: string) => ("site" in labelsOf(site) ? `${name} (site=${site})` : name);
+
+    it.each(["stopped", "cut off"] as const)(
+      "one of two senders that is %s for 100 s is late, and none of its hosts is down (P10)",
+      async (state) => {
+        const [east, west] = [
+          new Sender("east", 20, labelsOf("east")),
+          new Sender("west", 20, labelsOf("west")),
+        ];
+        await using world = await running(east, west);
+        east.state = state;
+        await world.pass(100_000);
+        expect(world.lateSenders).toEqual([`${nameOf("east")}: 20`]);
+        east.state = "running";
+        await world.pass(2 * minute);
+        expect([world.down, world.lateSenders]).toEqual([[], []]);
+        expect(world.suspected.filter((key) => key.startsWith("west"))).toEqual([]);
+      },
+    );
+
+    it.each([20_000, 30_000, 40_000])("a restart of %i ms takes no host down", async (lengthMs) => {
+      const sender = new Sender("web", 20);
+      await using world = await running(sender);
+      sender.state = "stopped";
+      await world.pass(lengthMs);
+      sender.state = "running";
+      await world.pass(2 * minute);
+      expect(world.down).toEqual([]);
+    });
+
+    it("the hosts of a sender that stays silent are down after the doubt's timeout, and the sender stays late (P11)", async () => {
+      const sender = new Sender("web", 6);
+      await using world = await running(sender);
+      sender.state = "stopped";
+      await world.pass(5 * minute);
+      expect(world.down).toEqual([]);
+      await world.pass(minute);
+      expect([world.down, world.lateSenders]).toEqual([sender.hosts, [`${name}: 6`]]);
+    });
+
+    it("a queue that falls behind makes no host suspect", async () => {
+      const sender = new Sender("web", 8);
+      await using world = await running(sender);
+      sender.speed = 0.25;
+      await world.pass(70_000);
+      sender.speed = Number.POSITIVE_INFINITY;
+      await world.pass(2 * minute);
+      expect([world.down, world.suspected]).toEqual([[], []]);
+    });
+
+    it("one shard that lags for minutes takes no host down", async () => {
+      const [slow, fast] = [new Sender("slow", 8), new Sender("fast", 8)];
+      await using world = await running(slow, fast);
+      slow.speed = 0.25;
+      await world.pass(4 * minute);
+      slow.speed = Number.POSITIVE_INFINITY;
+      await world.pass(3 * minute);
+      expect([world.down, world.lateSenders]).toEqual([[], []]);
+    });
+
+    it.each([
+      [1, 20],
+      [18, 20],
+      [1, 2],
+      [1, 1],
+    ])("%i dead of %i hosts are down as soon as if they reported directly", async (dead, count) => {
+      const sender = new Sender("web", count);
+      await using world = await running(sender);
+      const startMs = world.clock.now();
+      for (const key of sender.hosts.slice(0, dead)) sender.dead.add(key);
+      await world.pass(2 * minute);
+      expect([world.down, world.lateSenders]).toEqual([[...sender.dead].sort(), []]);
+      expect(Math.max(...world.downAt.values()) - startMs).toBeLessThanOrEqual(
+        3 * intervalMs + transport.batchMs,
+      );
+    });
+
+    it("a host that dies while its sender is away is down soon after the sender's return", async () => {
+      const sender = new Sender("web", 10);
+      await using world = await running(sender);
+      sender.state = "stopped";
+      sender.dead.add("web-3");
+      await world.pass(100_000);
+      sender.state = "running";
+      await world.pass(minute);
+      expect([world.down, world.lateSenders]).toEqual([["web-3"], []]);
+    });
+
+    it("brokers that restart still tell a silent sender from a dead host", async () => {
+      const [east, west] = [
+        new Sender("east", 10, { site: "east" }),
+        new Sender("west", 10, { site: "west" }),
+      ];
+      await using world = await running(east, west);
+      east.state = "stopped";
+      west.dead.add("west-3");
+      await world.restart();
+      await world.pass(2 * minute);
+      expect([world.down, world.lateSenders]).toEqual([["west-3"], [`${name} (site=east): 10`]]);
+    });
+  },
+);

@@ -1,0 +1,175 @@
+import { encodeHostsCommand, HostMonitor, HostsFsm, type SenderQuestion } from "@mon/hostmgr/hosts";
+import { fragmentFromSamples } from "@mon/store";
+import { VirtualClock } from "../../../../../tools/harness/virtual-clock.ts";
+import { lateSendersOf } from "../../src/host-silence.ts";
+import { ReportListener } from "../../src/report-listener.ts";
+import { combined } from "../../src/senders/sender-progress.ts";
+
+export const intervalMs = 15_000;
+const stepMs = 250;
+
+/** How a sender's requests travel. */
+export interface Transport {
+  readonly brokers: number;
+  /** Whether a sender keeps a connection to one broker, or opens one to the next broker for each request. */
+  readonly keepsAlive: boolean;
+  /** How long a sender gathers samples; 0 sends each scrape alone. */
+  readonly batchMs: number;
+}
+
+/** A queue that scrapes its hosts evenly over the interval, and sends the scrapes in order. All have the same address. */
+export class Sender {
+  readonly hosts: readonly string[];
+  readonly labels: Record<string, string>;
+  /** Hosts that are left out without an `up` of 0, as by a gateway. */
+  readonly dead = new Set<string>();
+  /** A stopped sender scrapes nothing, and one that is cut off keeps its queue. */
+  state: "running" | "stopped" | "cut off" = "running";
+  /** The share of its timestamps' pace at which the queue drains. */
+  speed = Number.POSITIVE_INFINITY;
+  connection = {};
+  queue: { hostId: string; timestampMs: number }[] = [];
+  sentUntilMs = 0;
+  sentAtMs = 0;
+  requests = 0;
+
+  constructor(prefix: string, count: number, labels = {}) {
+    this.hosts = Array.from({ length: count }, (_, i) => `${prefix}-${i}`);
+    this.labels = labels;
+  }
+}
+
+/** Real listeners and monitors in virtual time. Events and records reach the other brokers at once. */
+export class SenderWorld {
+  readonly clock = new VirtualClock(1_800_000_000_000);
+  /** When each host first went down, and each change of a host from healthy to suspect. */
+  readonly downAt = new Map<string, number>();
+  readonly suspected: string[] = [];
+  readonly #transport: Transport;
+  readonly #senders: readonly Sender[];
+  readonly #fsms: HostsFsm[];
+  #monitors: HostMonitor[] = [];
+  #listeners: ReportListener[] = [];
+  readonly #states = new Map<string, string>();
+
+  constructor(transport: Transport, senders: readonly Sender[]) {
+    this.#transport = transport;
+    this.#senders = senders;
+    this.#fsms = Array.from(
+      { length: transport.brokers },
+      (_, i) => new HostsFsm((keys) => this.#monitors[i]!.agreedOn(keys)),
+    );
+    this.#start();
+  }
+
+  /** The late senders as the first broker knows them, each with its number of hosts. */
+  get lateSenders(): string[] {
+    return lateSendersOf([...this.#monitors[0]!.hosts]).map(({ name, hosts }) => `${name}: ${hosts.length}`);
+  }
+
+  get down(): string[] {
+    return [...this.downAt.keys()].sort();
+  }
+
+  /** Restarts all brokers, which keep only the replicated records. */
+  async restart(): Promise<void> {
+    await this[Symbol.asyncDispose]();
+    this.#start();
+  }
+
+  async pass(lengthMs: number): Promise<void> {
+    for (let passedMs = 0; passedMs < lengthMs; passedMs += stepMs) {
+      await this.clock.advance(stepMs);
+      for (const [index, sender] of this.#senders.entries()) this.#step(sender, index);
+      for (const key of this.#senders.flatMap(({ hosts }) => hosts)) {
+        const state = this.#ownerOf(key).host(key)?.state ?? "";
+        if (state === "down" && !this.downAt.has(key)) this.downAt.set(key, this.clock.now());
+        if (state === "suspect" && this.#states.get(key) === "healthy") this.suspected.push(key);
+        this.#states.set(key, state);
+      }
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const monitor of this.#monitors) await monitor.stop();
+  }
+
+  #step(sender: Sender, index: number): void {
+    const nowMs = this.clock.now();
+    const { keepsAlive, batchMs, brokers } = this.#transport;
+    for (const [i, hostId] of sender.hosts.entries()) {
+      const offsetMs = Math.floor(((i / sender.hosts.length) * intervalMs) / stepMs) * stepMs;
+      if (nowMs % intervalMs === offsetMs && sender.state !== "stopped" && !sender.dead.has(hostId))
+        sender.queue.push({ hostId, timestampMs: nowMs });
+    }
+    if (sender.state !== "running") {
+      sender.connection = {};
+      return;
+    }
+    sender.sentUntilMs = Math.min(nowMs, sender.sentUntilMs + sender.speed * stepMs);
+    const due = sender.queue.filter(({ timestampMs }) => timestampMs <= sender.sentUntilMs);
+    if (due.length === 0 || nowMs < sender.sentAtMs + batchMs) return;
+    sender.sentAtMs = nowMs;
+    // A backlog takes several requests, as in Prometheus.
+    const sent = sender.queue.splice(0, Math.min(due.length, batchMs === 0 ? 1 : 20));
+    const labels = Object.entries(sender.labels).map(([name, value]) => ({ name, value }));
+    const sample = { name: "node_load1", labels, value: 1, kind: 1, flags: 0 } as const;
+    this.#listeners[(keepsAlive ? index : sender.requests++) % brokers]!.received(
+      sent.map(({ hostId, timestampMs }) => fragmentFromSamples(hostId, timestampMs, [sample])),
+      { name: "Prometheus at 127.0.0.1", connection: keepsAlive ? sender.connection : {} },
+    );
+  }
+
+  #indexOf(key: string): number {
+    return Number(key.split("-")[1]) % this.#transport.brokers;
+  }
+
+  #ownerOf(key: string): HostMonitor {
+    return this.#monitors[this.#indexOf(key)]!;
+  }
+
+  #start(): void {
+    const { clock } = this;
+    const now = () => clock.now();
+    const others = this.#transport.brokers - 1;
+    const senderProgress = async (questions: readonly SenderQuestion[]) =>
+      new Map(
+        questions.flatMap((question) => {
+          const views = this.#listeners.flatMap(({ senders }) => senders.viewOf(question) ?? []);
+          return views.length === 0 ? [] : [[question.key, combined(views)] as const];
+        }),
+      );
+    this.#listeners = this.#fsms.map(
+      () =>
+        new ReportListener({
+          now,
+          monotonicNow: now,
+          hasPeers: others > 0,
+          hostsMax: 1_000,
+          seen: (hostId, shown) =>
+            this.#ownerOf(hostId).see({ source: "report", hostId, ...shown, atMs: now() }),
+          heard: (hostId, report) => this.#ownerOf(hostId).reported(hostId, report),
+          unnamed: () => {},
+          sawLabels: () => {},
+          sawIdentity: () => {},
+        }),
+    );
+    this.#monitors = this.#fsms.map(
+      (agreed, i) =>
+        new HostMonitor({
+          clock,
+          probes: {} as never,
+          self: `${i}`,
+          ownerOf: (key) => `${this.#indexOf(key)}`,
+          checksOf: () => [],
+          agreed,
+          propose: async (command) => {
+            for (const fsm of this.#fsms) fsm.apply([{ data: encodeHostsCommand(command) }]);
+          },
+          peers: () => ({ all: others, reachable: others }),
+          senderProgress,
+        }),
+    );
+    for (const monitor of this.#monitors) monitor.start();
+  }
+}
