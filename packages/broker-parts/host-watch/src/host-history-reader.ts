@@ -47,7 +47,7 @@ export class HostHistoryReader {
     transitions,
   }: Pick<Host, "key" | "transitions">): Promise<readonly HostTransition[]> {
     if (transitions.length >= transitionsMax) return transitions;
-    // Stored times are whole seconds.
+    // Stored times may be whole seconds.
     const beforeMs = Math.floor((transitions[0]?.atMs ?? this.#deps.now()) / 1_000) * 1_000;
     let entry = this.#cache.get(key);
     const readAt = performance.now();

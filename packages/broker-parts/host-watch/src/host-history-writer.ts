@@ -46,7 +46,7 @@ interface HostSample {
 export class HostHistoryWriter {
   readonly #deps: HostHistoryWriterDeps;
   readonly #writing: Recurring;
-  /** The buffered samples by second, then by series. A later sample replaces an earlier one. */
+  /** The buffered samples by timestamp, then by series. A later sample replaces an earlier one. */
   #waiting = new Map<number, Map<string, HostSample>>();
   #size = 0;
   readonly #seriesMax: number;
@@ -70,10 +70,13 @@ export class HostHistoryWriter {
   }
 
   checked(host: string, { checkId: check, status, atMs, durationMs }: CheckResult): void {
-    this.#add(atMs, "mon_host_check_status", { host, check }, checkStatuses.valueOf(status));
-    this.#add(atMs, "mon_host_check_duration_seconds", { host, check }, durationMs / 1_000);
+    // Whole seconds put the results of many checks into one report.
+    const secondMs = Math.floor(atMs / 1_000) * 1_000;
+    this.#add(secondMs, "mon_host_check_status", { host, check }, checkStatuses.valueOf(status));
+    this.#add(secondMs, "mon_host_check_duration_seconds", { host, check }, durationMs / 1_000);
   }
 
+  /** Changes keep their exact time, because a host may change twice in a second, with a flush in between. */
   changed({ key: host, to, reason, atMs }: RegistryTransition): void {
     if (++this.#ids.changes > this.#seriesMax) this.#ids = { begunMs: atMs, changes: 0 };
     this.#add(atMs, "mon_host_state", { host }, hostStates.valueOf(to));
@@ -124,13 +127,13 @@ export class HostHistoryWriter {
     labels: Readonly<Record<string, string>> & { readonly host: string },
     value: number,
   ): void {
-    const second = Math.floor(atMs / 1_000) * 1_000;
-    let samples = this.#waiting.get(second);
+    const timestampMs = Math.floor(atMs);
+    let samples = this.#waiting.get(timestampMs);
     const series = JSON.stringify([name, labels]);
     if (samples?.has(series) !== true && this.#size >= (this.#deps.samplesMax ?? 50_000)) return;
     if (samples === undefined) {
       samples = new Map();
-      this.#waiting.set(second, samples);
+      this.#waiting.set(timestampMs, samples);
     }
     if (!samples.has(series)) this.#size++;
     const sent = Object.entries(labels).map(([label, text]) => ({ name: label, value: text }));

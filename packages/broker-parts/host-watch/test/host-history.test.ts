@@ -56,3 +56,30 @@ it.each([
     }
   },
 );
+
+it("keeps both changes of a host in one second, with a flush between them", async () => {
+  await using store = new MemoryStore();
+  await store.open();
+  const source = new StoreSource(store);
+  const batches = new BatchReader(defaultRules);
+  const submit = async (reports: readonly PlainReport[]) => {
+    await store.write(batches.read(reports, t0 + dayMs).fragments);
+    return { refusals: [], rejections: [] };
+  };
+  const intake = () => ({ native: { submit } }) as unknown as Intake;
+  const writer = new HostHistoryWriter({
+    nodeId: "b1",
+    intake,
+    source: () => source,
+    logger: createLogger("test", "fatal"),
+  });
+  const change = { key: "web-1", reason: "its reports come", evidence: "", seq: 1, isInMaintenance: false };
+  writer.changed({ ...change, from: "healthy", to: "suspect", atMs: t0 + 100 });
+  await writer.flush();
+  writer.changed({ ...change, from: "suspect", to: "healthy", atMs: t0 + 600 });
+  await writer.flush();
+
+  const reader = new HostHistoryReader({ source, brokers: () => ["b1"], now: () => t0 + dayMs });
+  const transitions = await reader.transitionsOf({ key: "web-1", transitions: [] });
+  expect(transitions.map(({ to }) => to)).toEqual(["suspect", "healthy"]);
+});
