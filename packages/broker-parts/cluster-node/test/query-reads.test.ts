@@ -75,7 +75,7 @@ class Pair implements AsyncDisposable {
           peer: () => {
             client ??= connect();
             // Nothing is written, and no other service is called.
-            return { client: () => client as never, flushes: undefined as never };
+            return { client: () => client } as never;
           },
         },
         consensus: { propose: async () => state, read: async () => state },

@@ -22,11 +22,11 @@ import {
   type WatchOptions,
 } from "@mon/hostmgr/internal";
 import { type LoopLag, watchLoopLag } from "@mon/hostmgr-node/internal";
+import type { SenderLink } from "@mon/intake";
 import { HostPeerService } from "@mon/proto/internal";
 import type { QuerySource } from "@mon/query";
 import { type MemberGate, peerMessageBytesMax, servePeers } from "@mon/rpc";
 import { type Logger, pause, Recurring } from "@mon/runtime";
-import type { SenderLink } from "@mon/intake";
 import type { Fragment } from "@mon/store";
 import type { HostLister } from "@mon/store/internal";
 import { isInternalHost } from "@mon/store/internal";

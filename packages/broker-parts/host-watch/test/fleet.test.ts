@@ -88,7 +88,7 @@ it("lists a rare cause of rejections beside one with many later senders", async 
     nodeId: "b1",
     log: () => log,
     others: () => [],
-    peerOf: () => ({}),
+    peerOf: () => expect.unreachable(),
   }).list("");
   expect([groups.length, groups[0]!.address, groups.at(-1)!.cause]).toEqual([200, "a299", "malformed"]);
 });

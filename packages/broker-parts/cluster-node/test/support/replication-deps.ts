@@ -7,7 +7,12 @@ import { onTestFinished } from "vitest";
 import type { ReplicationDeps } from "../../src/copies/replication.ts";
 
 /** Returns the dependencies of a broker that has an empty data directory, loses nothing, and is never overloaded. */
-export function healthyBroker(brokerId: string) {
+export function healthyBroker(
+  brokerId: string,
+): Pick<
+  ReplicationDeps,
+  "dataDir" | "losses" | "storeSize" | "recordDelete" | "receivedCopies" | "isOverloaded"
+> {
   const dataDir = mkdtempSync(join(tmpdir(), "mon-replication-"));
   onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
   const ledger = new LossLedger({
@@ -27,5 +32,5 @@ export function healthyBroker(brokerId: string) {
     recordDelete: (_, apply) => apply(),
     receivedCopies() {},
     isOverloaded: () => false,
-  } satisfies Partial<ReplicationDeps>;
+  };
 }
