@@ -2,6 +2,7 @@ import type { Clock } from "@mon/base/internal";
 import {
   blockMs,
   blockStart,
+  type CompleteStore,
   type Fragment,
   fragmentFromSamples,
   Kind,
