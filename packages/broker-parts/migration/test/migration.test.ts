@@ -2,7 +2,6 @@ import type { Clock } from "@mon/base/internal";
 import {
   blockMs,
   blockStart,
-  type CompleteStore,
   type Fragment,
   fragmentFromSamples,
   Kind,
