@@ -97,7 +97,6 @@ export class HostNode {
       log: deps.log,
       rhythmFile: deps.rhythmFile,
       heartbeatMs: config.agents.heartbeatIntervalMs,
-      lastHeartbeatMs: (hostId) => liveness.lastHeartbeatMs(hostId),
     });
     this.backup = new HostBackup(this.watch, clock);
     this.discovery = new Discovery({

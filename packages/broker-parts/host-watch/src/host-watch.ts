@@ -14,7 +14,6 @@ import {
   outagesOf,
 } from "@mon/hostmgr/hosts";
 import {
-  defaultVerdictOptions,
   type FeedItem,
   type HostSource,
   isHistoryOnly,
@@ -86,8 +85,6 @@ export interface HostWatchDeps extends Pick<HostMonitorDeps, "isUnscraped"> {
   readonly rejected: RejectionsDeps["log"];
   /** How often hosts send heartbeats. */
   readonly heartbeatMs: number;
-  /** The time of a host's last heartbeat to this broker; 0 without any. */
-  readonly lastHeartbeatMs: (hostId: string) => number;
   /** Whether the broker accepts reports. */
   readonly isReady: () => boolean;
   readonly clock: Clock;
@@ -475,7 +472,7 @@ export class HostWatch {
       now: () => this.#deps.clock.now(),
       accept: (event) => this.#accept(event),
       host: (key) => this.#monitor.host(key),
-      look: (key, signal) => this.#look(key, signal),
+      look: (key, signal) => this.#monitor.look(key, signal),
       guards: this.guards,
       rejections: this.rejections,
       senderViewOf: this.#senderViewOf,
@@ -581,18 +578,6 @@ export class HostWatch {
     const outcome = this.#apply(event);
     if (outcome !== "applied" || !isRequestedChange(event)) return outcome;
     return await replicateChange(this.#monitor, event.key, this.#deps.clock);
-  }
-
-  /** Checks from this broker whether a host is alive. Returns undefined if it cannot tell. */
-  async #look(key: string, signal: AbortSignal): Promise<boolean | undefined> {
-    const { clock, lastHeartbeatMs } = this.#deps;
-    const host = this.#monitor.host(key);
-    if (host !== undefined && this.#checks.of(host).length > 0) return await this.#monitor.look(key, signal);
-    // Brokers of earlier releases also ask about hosts whose heartbeats are missing.
-    const heartbeatMs = host?.formerHeartbeatMs ?? this.#heartbeatMs;
-    const silentMs = clock.now() - lastHeartbeatMs(key);
-    if (silentMs < heartbeatMs * defaultVerdictOptions.heartbeatsMissedMax) return true;
-    return await this.#monitor.look(key, signal);
   }
 
   /** Stores the changes of the hosts that this broker watches, and logs hosts that go down or come back. */

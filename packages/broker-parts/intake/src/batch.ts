@@ -133,14 +133,8 @@ export class BatchReader {
    * @param reports - encoded or as plain values; fragments may be views of the encoded bytes
    * @param nowMs - the current time, in milliseconds since the Unix epoch
    * @param judge - handles timestamps outside the accepted window; omit it to trust the clock
-   * @param _hasLazyIds - deprecated, and ignored
    */
-  read(
-    reports: readonly AnyReport[],
-    nowMs: number,
-    judge?: TimeJudge | undefined,
-    _hasLazyIds = false,
-  ): ReadBatch {
+  read(reports: readonly AnyReport[], nowMs: number, judge?: TimeJudge | undefined): ReadBatch {
     this.#dictionaries.advance(nowMs);
     this.#judge = judge;
     const batch = this.#withoutExpired(this.#read(reports, nowMs), nowMs);

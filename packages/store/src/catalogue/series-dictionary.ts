@@ -153,10 +153,8 @@ export class SeriesDictionary {
   /**
    * Looks up the slots of a fragment's samples; the bytes may be invalid. O(bytes). A sample whose slot follows that of the
    * previous sample costs one comparison and no hashing.
-   *
-   * @param _seriesIdentity - deprecated, and ignored
    */
-  find({ buffer, byteOffset, length }: Uint8Array, _seriesIdentity?: object): SampleSlots {
+  find({ buffer, byteOffset, length }: Uint8Array): SampleSlots {
     const bytes = new Uint8Array(buffer, byteOffset, length);
     const view = new DataView(buffer, byteOffset, length);
     let isKnown = true;
