@@ -150,8 +150,8 @@ describe("a broker records once, with the sender,", { timeout }, () => {
 
   it("each failed TLS handshake", async () => {
     await using broker = await BrokerProcess.start({ authority: new TestAuthority() });
-    for (const url of [broker.httpUrl, broker.grpcUrl.replace("https", "http")])
-      await expect(fetch(url)).rejects.toThrow();
+    for (const url of [broker.httpUrl, broker.grpcUrl])
+      await expect(fetch(url.replace("https", "http"))).rejects.toThrow();
     await vi.waitFor(
       async () => expect(await listed(broker)).toEqual(["unknown tls_handshake @127.0.0.1 2"]),
       waiting,
