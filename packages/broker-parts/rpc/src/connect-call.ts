@@ -3,6 +3,7 @@ import { Code, ConnectError, type ContextValues } from "@connectrpc/connect";
 import type { UniversalHandler } from "@connectrpc/connect/protocol";
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from "@connectrpc/connect-node";
 import { refuseCall } from "./call-refusal.ts";
+import { connectionCut } from "./cut-connection.ts";
 import type { NodeRequest, NodeResponse } from "./node-request.ts";
 
 /** The context of a call. */
@@ -29,15 +30,33 @@ export async function answerByConnect(
   request.headers["stream" in request ? ":authority" : "host"] = "localhost";
   const call = universalRequestFromNodeRequest(request, response, undefined, values);
   const body = watch(
-    "stream" in request ? (call.body as AsyncIterable<Uint8Array>) : bodyOf(request, response),
+    untilCut(
+      request,
+      "stream" in request ? (call.body as AsyncIterable<Uint8Array>) : bodyOf(request, response),
+    ),
   );
-  const answer = await handler({ ...call, body });
+  // Connect takes the code of a reset for that of the call, and proxies reset streams with INTERNAL_ERROR.
+  const closed = new AbortController();
+  call.signal.addEventListener("abort", () =>
+    closed.abort(call.signal.reason instanceof ConnectError ? connectionCut() : call.signal.reason),
+  );
+  const answer = await handler({ ...call, body, signal: closed.signal });
   if (answer.status < 400 || answer.body !== undefined) {
     await universalResponseToNodeResponse(answer, response);
     return;
   }
   for (const [name, value] of answer.header ?? []) response.setHeader(name, value);
   refuseCall(request, response, answer.status, refusalOf(answer.status, handler, request));
+}
+
+/** Ends a body that was cut off as a cancelled call. It would otherwise seem malformed, or fail with the error of the socket. */
+async function* untilCut(request: NodeRequest, body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  try {
+    yield* body;
+  } catch {
+    throw connectionCut();
+  }
+  if (request.aborted) throw connectionCut();
 }
 
 /**

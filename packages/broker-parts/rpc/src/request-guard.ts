@@ -1,6 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { Logger } from "@mon/runtime";
 import { refuseCall } from "./call-refusal.ts";
+import { isCutError } from "./cut-connection.ts";
 import { metadataRefusal } from "./metadata-limit.ts";
 import type { NodeRequest, NodeResponse } from "./node-request.ts";
 
@@ -25,11 +26,12 @@ export function guardRequests<Request extends NodeRequest, Response extends Node
       refuseCall(request, response, 431, refusal);
     } catch (error) {
       const line = { path: request.url, err: error };
+      const isConnected = response.socket?.writable === true;
       // A `ConnectError` here means that the caller disconnected, which is routine.
-      if (error instanceof ConnectError) logger.debug(line, "a call was cut off");
+      if (error instanceof ConnectError || (!isConnected && isCutError(error)))
+        logger.debug(line, "a call was cut off");
       else logger.error(line, "a request failed unexpectedly");
-      if (!(error instanceof ConnectError) && response.socket?.writable === true)
-        refused?.(request, 500, "internal error");
+      if (!(error instanceof ConnectError) && isConnected) refused?.(request, 500, "internal error");
       refuseCall(request, response, 500, new ConnectError("internal error", Code.Internal));
     }
   };

@@ -1,6 +1,6 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import type { ChangeService, PromqlService, QueryService } from "@mon/proto";
-import { codeName, type Route, type Routes } from "@mon/rpc";
+import { codeName, connectionCut, type Route, type Routes } from "@mon/rpc";
 import { addCounters, addDurationHistograms, RollingLatency } from "@mon/runtime";
 import type { Registry } from "prom-client";
 
@@ -73,7 +73,7 @@ export class QueryMetrics {
         const { statusCode } = response;
         if (statusCode >= 400) this.#failed(new ConnectError("", codesByStatus[statusCode] ?? Code.Internal));
       } catch (error) {
-        this.#failed(error);
+        this.#failed(request.socket?.writable === true ? error : connectionCut());
         throw error;
       } finally {
         ended(beganMs);

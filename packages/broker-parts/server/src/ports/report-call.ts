@@ -1,7 +1,7 @@
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { Outcome } from "@mon/intake";
-import type { MessageBuffers, MessageProgress } from "@mon/rpc";
+import { connectionCut, type MessageBuffers, type MessageProgress } from "@mon/rpc";
 import { GrpcFrames, grpcFrame } from "@mon/rpc/grpc";
 import { decodeReportBatch, encodeReportResponse, type ReportBatch } from "../services/report-batch.ts";
 import { ReportStream, type ReportStreamDeps, type ReportTransport } from "../services/report-stream.ts";
@@ -121,6 +121,7 @@ export class ReportCall implements ReportTransport {
   }
 
   #end(): void {
+    if (this.#frames.isInMessage && this.#request.aborted) throw connectionCut();
     if (this.#frames.isInMessage)
       throw new ConnectError("the call ended in the middle of a message", Code.InvalidArgument);
     this.#hasEnded = true;

@@ -16,6 +16,7 @@ import {
   type Connection,
   checkedHandler,
   codeName,
+  connectionCut,
   connectionKey,
   decodedMessages,
   type JsonDecoder,
@@ -336,7 +337,7 @@ async function* maskingErrors<T>(
 function maskedError({ logger }: RpcOptions, method: string, error: unknown): ConnectError {
   if (error instanceof ConnectError) return error;
   if (error instanceof Error && "code" in error && error.code === "ERR_STREAM_DESTROYED")
-    return new ConnectError("the client has closed the connection", Code.Canceled);
+    return connectionCut();
   logger.error({ method, err: error }, "a call failed unexpectedly");
   return new ConnectError("internal error", Code.Internal);
 }
