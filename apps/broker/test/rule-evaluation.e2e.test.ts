@@ -74,6 +74,29 @@ it("MonRuleFailing fires for a rule that fails, and ends when it is corrected", 
 });
 
 it.runIf(isFull)(
+  "MonRedisShardDown fires for a shard that is down, and MonRuleFailing does not",
+  { timeout: 120_000 },
+  async () => {
+    await using redis = await startDeployment("cluster", {
+      clusterReplicas: 0,
+      directives: { "cluster-require-full-coverage": "no" },
+    });
+    await using inbox = await AlertInbox.start();
+    const args = [...inbox.args, ...redisSettings(redis).flatMap((setting) => ["--set", setting])];
+    await using broker = await BrokerProcess.start({ args, preload: inbox.preload });
+    await apply(broker, { Absent: "absent(level)", Low: "level < 1" });
+    await inbox.fires("Absent");
+    await redis.servers[0]!.stop();
+    await inbox.fires("MonRedisShardDown");
+    const endMs = Date.now() + 8_000;
+    await vi.waitUntil(() => Date.now() > endMs, waiting);
+    await redis.servers[0]!.start();
+    await inbox.ends("MonRedisShardDown");
+    expect(inbox.messages.flat().map(({ labels }) => labels.alertname)).not.toContain("MonRuleFailing");
+  },
+);
+
+it.runIf(isFull)(
   "MonRuleGroupLate fires for a group that is slower than its interval, and ends when it is corrected",
   async () => {
     await using inbox = await AlertInbox.start();

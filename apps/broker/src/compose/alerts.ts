@@ -39,6 +39,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
       canStore: () =>
         health.refusal() === undefined &&
         (storage.replication ? storage.replication.problem === undefined : health.readiness.isReady),
+      isDegraded: () => health.readiness.hasUnavailableShard || (storage.replication?.refusedShare ?? 0) > 0,
       downtimeMs: () => health.availability.own.downtimeBeforeStartMs,
     },
     lacksHolders: () => (storage.replication?.missedHolders.length ?? 0) > 0,

@@ -26,6 +26,7 @@ const zh: Readonly<Record<string, string | ((alert: Alert) => string)>> = {
   MonStoreUnavailable: "Broker {instance} 的存储无法写入",
   MonStoreDamaged: "Broker {instance} 的存储有 {$count} 处损坏",
   MonDiskFull: "Broker {instance} 的磁盘空间仅剩 {$ratio}",
+  MonRedisShardDown: "Redis 分片 {server} 不接受来自 Broker {instance} 的写入",
   MonRedisOnlyCopy: "Redis {server} 仅在内存中保存新样本的唯一副本",
   MonRedisFull: "Redis {server} 已使用 maxmemory 的 {$ratio}",
   MonBackupLate: "Broker {instance} 距上次备份已有 {$duration}",

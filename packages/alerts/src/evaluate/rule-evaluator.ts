@@ -51,6 +51,8 @@ export interface RuleStatus {
   readonly lastError: string;
   /** Set if the last evaluation got a partial result, so that it resolved no alerts and recorded nothing. */
   readonly isPartial?: true;
+  /** Set if the last evaluation failed with an error whose `code` is `STORE_UNAVAILABLE`. */
+  readonly lacksStore?: true;
   /** The time of the last evaluation, or 0 before the first one. */
   readonly evaluatedAtMs: number;
   readonly durationMs: number;
@@ -100,6 +102,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
     const begun = monotonicNow();
     let lastError = "";
     let health: RuleStatus["health"] = "ok";
+    let lacksStore = false;
     try {
       const missing = await this.run(atMs, readMs);
       if (missing.length > 0) lastError = `data is missing: ${missing.join("; ")}`;
@@ -108,6 +111,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
       this.failed();
       health = "err";
       lastError = error instanceof Error ? error.message : String(error);
+      lacksStore = error instanceof Error && "code" in error && error.code === "STORE_UNAVAILABLE";
     }
     this.#outcome = {
       health,
@@ -115,6 +119,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
       evaluatedAtMs: atMs,
       durationMs: monotonicNow() - begun,
       ...(health === "ok" && lastError !== "" && { isPartial: true }),
+      ...(lacksStore && { lacksStore }),
     };
   }
 

@@ -32,6 +32,14 @@ export const storageRules: readonly StarterRule[] = [
     summary: `Redis at {{ $labels.server }} uses ${percentage} of its maxmemory`,
   },
   {
+    // If all shards are down, `MonStoreUnavailable` fires instead.
+    alert: "MonRedisShardDown",
+    expr: "mon_redis_up == 0 and on (instance) mon_store_available == 1",
+    for: "30s",
+    severity: "critical",
+    summary: "the Redis shard at {{ $labels.server }} accepts no writes from broker {{ $labels.instance }}",
+  },
+  {
     alert: "MonRedisOnlyCopy",
     expr: "mon_redis_only_copy == 1",
     for: "5m",

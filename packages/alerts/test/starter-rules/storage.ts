@@ -42,6 +42,12 @@ export const storageScenarios: readonly Scenario[] = [
     ],
   },
   {
+    alert: "MonRedisShardDown",
+    series: { 'mon_redis_up{server="r1:6379"}': steady(1, 0), mon_store_available: steady(1, 1) },
+    firesMs: 30_000,
+    summaries: [[0, "the Redis shard at r1:6379 accepts no writes from broker b1"]],
+  },
+  {
     alert: "MonRedisOnlyCopy",
     series: { 'mon_redis_only_copy{server="r1:6379"}': steady(0, 1) },
     firesMs: 5 * minute,

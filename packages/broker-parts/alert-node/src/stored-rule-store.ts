@@ -3,6 +3,7 @@ import { alertSeriesNames, queryVector } from "@mon/alerts/internal";
 import { nextQueryTurn } from "@mon/base/node";
 import type { Outcome, PlainReport, PlainSample, ProtocolIntake } from "@mon/intake";
 import type { Labels, SelectRequest, SeriesSamples } from "@mon/promql";
+import { StoreError } from "@mon/store";
 import { hourlyRuleHostId, noInstance, ruleHostId } from "@mon/store/internal";
 import { QueryQueue } from "./query-queue.ts";
 import { SharedReads, type StoredSeries } from "./shared-reads.ts";
@@ -93,7 +94,7 @@ export class StoredRuleStore implements RuleStore {
     if (this.#ids.endedSeries >= endedSeriesMax) this.#ids = { begunMs: timestampMs, endedSeries: 0 };
     const { begunMs } = this.#ids;
     for (const { value } of samples) if (value === undefined) this.#ids.endedSeries++;
-    let problem: string | undefined;
+    let problem: Error | undefined;
     // Samples are submitted in batches, because the intake limits the batch size and other work can run in between.
     for (let start = 0; start < samples.length; start += samplesPerBatch) {
       const { refusal, rejection } = await this.#submit(
@@ -101,11 +102,13 @@ export class StoredRuleStore implements RuleStore {
         timestampMs,
         begunMs,
       );
-      problem ??= refusal ?? rejection;
+      if (refusal !== undefined)
+        problem ??= new StoreError("STORE_UNAVAILABLE", `could not store the result: ${refusal}`);
+      if (rejection !== undefined) problem ??= new Error(`could not store the result: ${rejection}`);
       if (refusal !== undefined) break;
     }
     this.#reads.stored(new Set(samples.map(({ labels }) => labels.get("__name__"))));
-    if (problem !== undefined) throw new Error(`could not store the result: ${problem}`);
+    if (problem !== undefined) throw problem;
   }
 
   /** @returns the messages of the first refusal and the first rejection */

@@ -1,5 +1,6 @@
 import { MemoryRuleStore, type WebhookMessage } from "@mon/alerts";
 import { Labels } from "@mon/promql";
+import { StoreError } from "@mon/store";
 import { expect, it } from "vitest";
 import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
@@ -31,6 +32,33 @@ it.each([
   isBroken = false;
   hanging.resolve();
   await test.until(() => expect(test.node.evaluationProblems).toEqual([]));
+});
+
+it("rules that fail during an outage of a shard are not reported, unless the fault is theirs or outlasts it", async () => {
+  const store = new MemoryRuleStore();
+  let isDegraded = true;
+  await using test = await TestNode.start(
+    {
+      writes: { canStore: () => true, isDegraded: () => isDegraded, downtimeMs: () => undefined },
+      series: async () => ({ source: store, missing: () => [] }),
+      evaluate: (_stored, query) =>
+        Promise.reject(
+          query === "a" ? new StoreError("STORE_UNAVAILABLE", "no shard") : new Error("no luck"),
+        ),
+    },
+    store,
+  );
+  await test.client.applyRules({
+    name: "shop",
+    text: "groups: [{name: g, rules: [{alert: A, expr: a}, {alert: B, expr: b}]}]",
+  });
+  await test.until(() =>
+    expect(test.node.evaluationProblems).toEqual(["the rule B of the group g fails: no luck"]),
+  );
+  isDegraded = false;
+  await test.until(() =>
+    expect(test.node.evaluationProblems).toContain("the rule A of the group g fails: no shard"),
+  );
 });
 
 it("one finding and one alert say that rules get partial results (P17)", async () => {

@@ -14,6 +14,8 @@ import { RuleHealth } from "./rule-health.ts";
 export interface WriteAvailability {
   /** Whether any current samples can be stored through this broker. It stays true if only some senders or shards are refused. */
   canStore(): boolean;
+  /** Whether a shard of the store, or the brokers that hold some of the data, are unavailable. Default: never. */
+  isDegraded?(): boolean;
   /** For how long the broker accepted no samples before it started; undefined for its first start. */
   downtimeMs(): number | undefined;
 }
@@ -47,7 +49,10 @@ const holdReasons: Readonly<Record<HoldCause, string>> = {
 
 /** Decides which groups this broker takes and whether it may evaluate them, from its own state and that of the others (ADR 42). */
 export class EvaluationCoordinator {
-  readonly health: RuleHealth = new RuleHealth(() => this.#lacksHolders);
+  readonly health: RuleHealth = new RuleHealth(
+    () => this.#lacksHolders,
+    () => this.#lacksHolders || this.#deps.writes.isDegraded?.() === true,
+  );
   readonly #deps: EvaluationCoordinatorDeps;
   readonly #peers: PeerEvaluators;
   readonly #owners = new GroupOwners();

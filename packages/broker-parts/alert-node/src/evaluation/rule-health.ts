@@ -23,6 +23,8 @@ interface Problem {
 const lastingMs = 30_000;
 /** Held rules are reported sooner if holders are absent, because a hold may not last much longer than `lastingMs`. */
 const heldLastingMs = 15_000;
+/** An evaluation that began during an outage may fail this much later, in milliseconds. */
+const outageLagMs = 5_000;
 const textsMax = 10;
 const textLengthMax = 400;
 
@@ -36,10 +38,19 @@ export class RuleHealth {
   /** For each rule that was held while holders were absent, the time of its last evaluation before that. */
   readonly #heldAfterMs = new WeakMap<Rule, number>();
   readonly #lacksHolders: () => boolean;
+  readonly #isStoreDegraded: () => boolean;
+  /** When the store was last seen to be unavailable, wholly or in part. */
+  #outageAtMs = Number.NEGATIVE_INFINITY;
+  /** For each rule that has failed for lack of the store, the time of that evaluation, and when its failure was first seen. */
+  readonly #storeFailures = new WeakMap<Rule, { readonly evaluatedAtMs: number; readonly seenMs: number }>();
   #hasHeldGroups = false;
 
-  /** @param lacksHolders - whether so many members are absent that query results are partial */
-  constructor(lacksHolders: () => boolean) {
+  /**
+   * @param lacksHolders - whether so many members are absent that query results are partial
+   * @param isStoreDegraded - whether a part of the store is unavailable
+   */
+  constructor(lacksHolders: () => boolean, isStoreDegraded: () => boolean) {
+    this.#isStoreDegraded = isStoreDegraded;
     this.#lacksHolders = lacksHolders;
   }
 
@@ -72,6 +83,7 @@ export class RuleHealth {
 
   /** @param isOutage - whether samples cannot be stored. The short holds with other causes are not counted. */
   update(groups: readonly OwnGroup[], isOutage: boolean, nowMs: number): void {
+    if (isOutage || this.#isStoreDegraded()) this.#outageAtMs = nowMs;
     const before = this.#problems;
     this.#problems = new Map();
     const add = (group: string, rule: string | undefined, text: string): void => {
@@ -81,10 +93,15 @@ export class RuleHealth {
     for (const { evaluator, isLate } of groups.filter(({ isHeld }) => !isHeld)) {
       const { name } = evaluator.group;
       if (isLate) add(name, undefined, `the rule group ${name} is late: it takes longer than its interval`);
-      for (const { rule, health, lastError } of evaluator.rules)
-        if (health === "err")
+      for (const status of evaluator.rules) {
+        const { rule, health, lastError } = status;
+        if (health === "err" && !this.#isDueToOutage(status, nowMs))
           add(name, rule.name, `the rule ${rule.name} of the group ${name} fails: ${lastError}`);
+      }
     }
+    // The failures of held groups are dated too, or they would seem to have occurred after the hold.
+    for (const { evaluator, isHeld } of groups)
+      if (isHeld) for (const status of evaluator.rules) this.#isDueToOutage(status, nowMs);
     // A hold neither causes nor ends the problems of a group.
     const held = new Set(groups.filter(({ isHeld }) => isHeld).map(({ evaluator }) => evaluator.group.name));
     for (const [key, problem] of before)
@@ -94,6 +111,17 @@ export class RuleHealth {
     this.#hasHeldGroups = held.size > 0;
     this.#heldGroups = isOutage ? held.size : 0;
     this.#updatedAtMs = nowMs;
+  }
+
+  /** An outage has its own alert. If none was seen, the rule's failure is the only sign of the problem, and is reported. */
+  #isDueToOutage({ rule, lacksStore, evaluatedAtMs }: RuleStatus, nowMs: number): boolean {
+    if (lacksStore !== true) return false;
+    let failure = this.#storeFailures.get(rule);
+    if (failure?.evaluatedAtMs !== evaluatedAtMs) {
+      failure = { evaluatedAtMs, seenMs: nowMs };
+      this.#storeFailures.set(rule, failure);
+    }
+    return this.#outageAtMs >= failure.seenMs - outageLagMs;
   }
 
   #updatePartial(groups: readonly OwnGroup[], lacksHolders: boolean, nowMs: number): void {
@@ -121,7 +149,7 @@ export class RuleHealth {
       registry,
       {
         name: "mon_rule_failing",
-        help: "1 for each rule whose last evaluation on this broker failed.",
+        help: "1 for each rule whose last evaluation on this broker failed, except because of an outage of the store.",
         labelNames: ["rule_group", "rule"],
       },
       () =>

@@ -1,4 +1,6 @@
 import type { VectorSample } from "@mon/promql";
+import { StoreError } from "@mon/store";
+import { ApiError } from "../api-error.ts";
 import type { StoredSeries } from "../series/host-series-source.ts";
 import type { QueryRunner } from "./query-runner.ts";
 
@@ -23,7 +25,14 @@ export async function evaluateRule(
     value,
     series = [],
     missing,
-  } = await query.run((attempt) => evaluateTask(runner, attempt, task, stored));
+  } = await query
+    .run((attempt) => evaluateTask(runner, attempt, task, stored))
+    .catch((error: unknown) => {
+      const { type, message = "" } = ApiError.from(error, timeoutMs) ?? {};
+      // A store that hangs shows as a timeout.
+      if (type !== "unavailable" && type !== "timeout") throw error;
+      throw new StoreError("STORE_UNAVAILABLE", message, { cause: error });
+    });
   if (value.type !== "vector" && value.type !== "scalar")
     throw new Error("rule result is not a vector or scalar");
   const samples = series.map(instantSample);

@@ -9,6 +9,7 @@ const rulesMax = 5;
 const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonNotReady: ["broker_impaired", "reports_refused", "store_unavailable", "clock_off"],
   MonStoreUnavailable: ["store_unavailable"],
+  MonRedisShardDown: ["reports_refused"],
   MonStoreDamaged: ["data_damaged"],
   MonBackupFailed: ["backup_failed"],
   MonBackupMissing: ["backup_failed"],
