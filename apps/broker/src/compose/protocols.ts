@@ -1,4 +1,5 @@
 import { Senders } from "@mon/clock-check";
+import type { ProtocolOptions } from "@mon/intake";
 import {
   createMetricsRoute,
   createMetricsService,
@@ -34,9 +35,14 @@ const writeElementsMax = 1_000_000;
 export function composeProtocols(context: Context, core: Core): Protocols {
   const { health, ingestion, hosts } = core;
   const { intake, budget, descriptions, samplesMax, keepsNames, haPairs } = ingestion;
+  const senders = new Senders();
+  const foreign: ProtocolOptions = {
+    rules: foreignRules,
+    judgeOf: (address) => core.time.clockCheck.judgeOf(senders.of(address, undefined), address),
+  };
   const activity = {
-    remote_write: createProtocolWrites("remote_write", intake, { rules: foreignRules }),
-    otlp: createProtocolWrites("otlp", intake, { rules: foreignRules }),
+    remote_write: createProtocolWrites("remote_write", intake, foreign),
+    otlp: createProtocolWrites("otlp", intake, foreign),
   };
   const writesBy = (writes: ProtocolWrites) => ({
     intake: writes.intake,
@@ -63,7 +69,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
   const imports = composeImports(context, core);
   return {
     services: {
-      monitor: createMonitorHandlers(context, core),
+      monitor: createMonitorHandlers(context, core, senders),
       imports: imports.service,
       others: (calls) => void calls.service(MetricsService, { export: exportByGrpc }),
       otherLimits: { [MetricsService.typeName]: metricsServiceLimits(otlpWrites), ...imports.serviceLimits },
@@ -84,11 +90,14 @@ export function composeProtocols(context: Context, core: Core): Protocols {
   };
 }
 
-function createMonitorHandlers(context: Context, { time, health, ingestion, hosts }: Core): MonitorHandlers {
+function createMonitorHandlers(
+  context: Context,
+  { time, health, ingestion, hosts }: Core,
+  senders: Senders,
+): MonitorHandlers {
   const { inForce, identity, cluster } = context;
   const { correctedClock, clockCheck } = time;
   const { intake, budget, metadataWriter, telemetry, samplesMax } = ingestion;
-  const senders = new Senders();
   const judges = {
     "same machine": clockCheck.judgeOf("same machine"),
     elsewhere: clockCheck.judgeOf("elsewhere"),

@@ -92,12 +92,15 @@ export class ClockCheck {
   /**
    * Creates the {@link TimeJudge} for one sender's reports. The broker's own reports have no sender, because they prove nothing
    * about its clock.
+   *
+   * @param voter - names a sender that stamps the reports of many hosts with its one clock. By default each host has a vote
    */
-  judgeOf(sender: Sender | undefined): TimeJudge {
+  judgeOf(sender: Sender | undefined, voter?: string): TimeJudge {
     const clock = this;
     return {
       heard(hostId, timestampMs) {
-        if (sender !== undefined) clock.#reports.add(sender, hostId, timestampMs, clock.#deps.monotonicNow());
+        if (sender !== undefined)
+          clock.#reports.add(sender, voter ?? hostId, timestampMs, clock.#deps.monotonicNow());
       },
       get ageClockMs() {
         return clock.ageClockMs;

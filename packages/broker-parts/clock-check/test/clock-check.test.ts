@@ -227,3 +227,21 @@ describe("a clock that is behind", () => {
     expect(machine.check.problem).toBeUndefined();
   });
 });
+
+it("a sender that forwards many hosts confirms the clock after a long shutdown, but has only one vote", () => {
+  const machine = new Machine();
+  const forward = (): void => {
+    for (let i = 0; i < 200; i++)
+      machine.check.judgeOf("elsewhere", "prometheus").heard(`host-${i}`, machine.clockMs);
+  };
+  machine.restart(3 * day);
+  forward();
+  machine.run(6 * minute);
+  machine.expectRight();
+
+  machine.restart(0, machine.clockMs + 30 * day);
+  machine.check.judgeOf("elsewhere").heard("agent", machine.clockMs - 30 * day);
+  forward();
+  machine.run(6 * minute);
+  expect(machine.check.isAhead).toBe(true);
+});

@@ -106,9 +106,10 @@ interface Readers {
 }
 
 /** The resolved options of a protocol. */
-interface Protocol extends Required<Omit<ProtocolOptions, "counters">> {
+interface Protocol extends Required<Omit<ProtocolOptions, "counters" | "judgeOf">> {
   readonly counters: IntakeCounters | undefined;
   readonly judge: TimeJudge | undefined;
+  readonly judgeOf: ProtocolOptions["judgeOf"];
   readonly readers: Readers;
 }
 
@@ -234,7 +235,16 @@ export class Intake {
     this.#readers.set(rules, readers);
     const live = this.#deps.judge;
     const judge = isHistory ? live && historyJudge(live) : live;
-    const protocol: Protocol = { rules, counters, isHistory, isDryRun, isCounted, judge, readers };
+    const protocol: Protocol = {
+      rules,
+      counters,
+      isHistory,
+      isDryRun,
+      isCounted,
+      judge,
+      judgeOf: options.judgeOf,
+      readers,
+    };
     return {
       submit: (reports, batch = noOptions) => this.#submit(protocol, reports, batch),
       submitTables: (tables, batch = noOptions) =>
@@ -385,7 +395,9 @@ export class Intake {
     reports: readonly AnyReport[],
     options: SubmitOptions,
   ): ReadBatch | Promise<ReadBatch> {
-    const { mayReportFor, judge = protocol.judge } = options;
+    const { mayReportFor, sender } = options;
+    const judge =
+      options.judge ?? (sender?.address ? protocol.judgeOf?.(sender.address) : undefined) ?? protocol.judge;
     const read = reader.read(reports, this.#deps.clock.now(), judge);
     const last = read.fragments.at(-1);
     if (last !== undefined) judge?.heard(last.hostId, last.timestampMs);

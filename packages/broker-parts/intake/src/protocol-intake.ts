@@ -16,6 +16,8 @@ export interface ProtocolOptions {
   readonly isCounted?: boolean;
   /** Counters of this protocol alone. */
   readonly counters?: IntakeCounters;
+  /** Returns the judge for the timestamps of the sender at an address. The default is `IntakeDeps.judge`. */
+  readonly judgeOf?: (address: string) => TimeJudge;
   /** Whether the samples are imported. They then count neither as a sign of life of their host nor as evidence about the clock. */
   readonly isHistory?: boolean;
   /** Whether batches are only validated, and neither stored nor counted. Only a store can apply the limits on series. */
@@ -28,7 +30,7 @@ export interface SubmitOptions {
   readonly mayReportFor?: ((hostId: string) => boolean) | undefined;
   /** Whether the sender accepts that reports are only queued. Without a queue they are stored. Default false. */
   readonly mayQueue?: boolean | undefined;
-  /** Judges the timestamps of this sender. The default is `IntakeDeps.judge`. */
+  /** Judges the timestamps of this sender. The default is that of the protocol. */
   readonly judge?: TimeJudge | undefined;
   /** The name under which the log records what is refused, rejected or marked. */
   readonly sender?: CheckedSender | undefined;

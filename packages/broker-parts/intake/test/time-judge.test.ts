@@ -73,3 +73,20 @@ it("a judge gets the time of the last report of a batch, and of each that the cl
   ]);
   expect(outcome.rejections).toMatchObject([{ reason: "timestamp_too_new" }]);
 });
+
+it("a protocol's judge for the sender's address sees its timestamps", async () => {
+  await using store = new MemoryStore();
+  await store.open();
+  const heard: [string, number][] = [];
+  const protocol = new Intake({ store, clock }).forProtocol({
+    judgeOf: (address) => ({
+      ageClockMs: now,
+      behind: undefined,
+      heard: (_hostId, timestampMs) => void heard.push([address, timestampMs]),
+    }),
+  });
+  await protocol.submit([encodeReport("h", now, sample)], {
+    sender: { protocol: "otlp", address: "127.0.0.2" },
+  });
+  expect(heard).toContainEqual(["127.0.0.2", now]);
+});

@@ -26,6 +26,8 @@ const unusedFilesMax = 8;
 const day = 86_400_000;
 const keepLess = "lower store.retentionMs and run monctl store apply-retention";
 const setClock = "set the clock, and have NTP keep it right";
+/** A long shutdown looks like a clock that has jumped. */
+const checkClock = "check the clock; if it is wrong, set it, and have NTP keep it right";
 
 /** What an operator should know, the worst first; empty when all is well. The length is bounded. */
 export function findingsFrom(facts: HealthFacts): Finding[] {
@@ -36,7 +38,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...refusalFindings(facts),
     ...(cluster === undefined ? [] : clusterFindings(cluster)),
     ...(silence === undefined ? [] : hostFindings(silence, nowMs)),
-    ...few("clock_off", "warning", facts.clock.doubt === undefined ? [] : [facts.clock.doubt], setClock),
+    ...few("clock_off", "warning", facts.clock.doubt === undefined ? [] : [facts.clock.doubt], checkClock),
     ...certificates.flatMap((certificate) => certificateFinding(certificate, nowMs) ?? []),
     ...few("host_list", "warning", facts.hostListProblems, ""),
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
