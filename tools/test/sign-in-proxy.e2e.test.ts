@@ -18,6 +18,12 @@ const cleanUps: (() => unknown)[] = [];
 let broker: BrokerProcess;
 let proxyUrl: string;
 const tokens = { admin: "", proxy: "" };
+const attributes = "; Path=/; Expires=Tue, 01 Jan 2030 00:00:00 GMT; HttpOnly";
+/** The cookies that the sign-in server sets, by user. */
+const refreshedCookies: Record<string, string[]> = {
+  small: [`_oauth2_proxy=new|1|a=${attributes}`],
+  large: [0, 1, 2].map((part) => `_oauth2_proxy_${part}=${`${part}`.repeat(3_900)}${attributes}`),
+};
 
 /** Headers are a flat list of names and values, so that a name can repeat. */
 async function post(url: string, body: object, headers: string[]) {
@@ -54,11 +60,14 @@ beforeAll(async () => {
   if (nginx === undefined) return;
 
   // This server answers as oauth2-proxy does, for the user in the cookie.
-  const signIn = createServer(({ headers }, response) => {
+  const signIn = createServer(({ url, headers }, response) => {
     const user = headers.cookie?.slice("user=".length);
-    response
-      .writeHead(user === undefined ? 401 : 202, user === undefined ? {} : { "x-auth-request-email": user })
-      .end();
+    const state = encodeURIComponent(`${headers["x-auth-request-redirect"]}`);
+    if (url === "/oauth2/start") response.writeHead(302, { location: `/provider?state=${state}` });
+    else if (user === undefined) response.writeHead(401);
+    else
+      response.writeHead(202, { "x-auth-request-email": user, "set-cookie": refreshedCookies[user] ?? [] });
+    response.end();
   }).listen(0, "127.0.0.1");
   await once(signIn, "listening");
   cleanUps.push(() => signIn.close());
@@ -80,7 +89,8 @@ beforeAll(async () => {
   );
   const env = environmentOf(nginx);
   await promisify(execFile)(nginx, ["-t", "-c", file], { env });
-  const child = spawn(nginx, ["-g", "daemon off;", "-c", file], { env, stdio: "ignore" });
+  // Workers would run as another user, who cannot write large requests to the folder.
+  const child = spawn(nginx, ["-g", "daemon off; master_process off;", "-c", file], { env, stdio: "ignore" });
   const exited = once(child, "exit");
   cleanUps.push(() => child.kill() && exited);
   await vi.waitFor(() => asAnn("AccessService/GetCaller", {}), waiting);
@@ -126,6 +136,28 @@ test.runIf(nginx)(
     );
     expect(broker.stdout).toContain('"user":"ann@example.org"');
     expect((await post(`${proxyUrl}/mon.v1.AccessService/GetCaller`, {}, [])).status).toBe(302);
+  },
+);
+
+test.runIf(nginx)("behind nginx, a dashboard of 1.5 MB is converted", async () => {
+  const panels = [{ type: "timeseries", title: "Load", targets: [{ expr: "load" }] }];
+  const json = JSON.stringify({ title: "Hosts", schemaVersion: 39, panels, padding: "x".repeat(1_500_000) });
+  expect((await asAnn("BoardService/ConvertGrafanaDashboard", { json })).status).toBe(200);
+});
+
+test.runIf(nginx)("behind nginx, a sign-in returns to the whole address", async () => {
+  const address = "/api/v1/query?query=a%2Bb+c&time=1&rd=/other";
+  const { headers } = await fetch(proxyUrl + address, { redirect: "manual" });
+  expect(new URL(headers.get("location")!, proxyUrl).searchParams.get("state")).toBe(address);
+});
+
+test.runIf(nginx).each(["small", "large", "unchanged"])(
+  "behind nginx, the browser gets the cookies of a session that is %s",
+  async (user) => {
+    for (const page of ["/healthz", "/api/v1/query"]) {
+      const { headers } = await fetch(proxyUrl + page, { headers: { cookie: `user=${user}` } });
+      expect(headers.getSetCookie()).toEqual(refreshedCookies[user] ?? []);
+    }
   },
 );
 
