@@ -27,6 +27,11 @@ describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {
     await expect(renderChart("replica=5")).rejects.toThrow("additional properties 'replica' not allowed");
   });
 
+  test("has the scrapers respond to probes by IPv4 and by IPv6", async () => {
+    const manifests = await renderChart("prometheus.config.scrape_configs[0].job_name=node");
+    expect(JSON.stringify(objectOf(manifests, "StatefulSet", "mon-scraper"))).toContain('"--listen=:7410"');
+  });
+
   test("never sets the number of replicas where mon does", async () => {
     expect(objectOf(await renderChart(), "StatefulSet").spec!.replicas).toBe(3);
     expect(objectOf(await renderChart("autoscaling.enabled=true"), "StatefulSet").spec).not.toHaveProperty(

@@ -72,5 +72,5 @@ export class Beacon {
 }
 
 function isAny({ host }: ListenAddress): boolean {
-  return host === "0.0.0.0" || host === "::";
+  return host === "" || host === "0.0.0.0" || host === "::";
 }

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 
 /** Where the server listens. */
 export interface ListenAddress {
-  /** An address of this machine, `0.0.0.0` or `::` for all; IPv6 without brackets. */
+  /** An address of this machine, `0.0.0.0` or `::` for all; IPv6 without brackets. Empty means all, with IPv6 where the system has it. */
   readonly host: string;
   /** With 0, the system picks a free port. */
   readonly port: number;

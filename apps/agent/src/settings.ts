@@ -345,12 +345,16 @@ function parseName(value: string): string {
 }
 
 function parseListen(value: string): ListenAddress {
-  const [, bracketed, plain, port = ""] = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(value) ?? [];
+  const [, bracketed, plain, port = ""] = /^(?:\[([^\]]+)\]|([^:]*)):(\d{1,5})$/.exec(value) ?? [];
   const host = bracketed ?? plain;
   const isAddress =
-    bracketed === undefined ? host === "localhost" || isIP(host ?? "") === 4 : isIP(bracketed) === 6;
+    bracketed === undefined
+      ? host === "" || host === "localhost" || isIP(host ?? "") === 4
+      : isIP(bracketed) === 6;
   if (host !== undefined && isAddress && Number(port) <= 65_535) return { host, port: Number(port) };
-  throw new InvalidArgumentError("Expected address:port, such as 0.0.0.0:7410 or [::]:7410.");
+  throw new InvalidArgumentError(
+    "Expected address:port, such as 0.0.0.0:7410 or [::]:7410, or :7410 for all addresses.",
+  );
 }
 
 function parseGroup(value: string): BeaconGroup {

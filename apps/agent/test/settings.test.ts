@@ -91,7 +91,7 @@ test.each([
   [["--broker", "https://a:1", "--cert", "a.pem"], "--cert and --key must be used together"],
   [["--host-id", "-web"], "Expected 1 to 128 of A-Z a-z 0-9 . _ -"],
   [["--interval", "99ms"], "Expected a duration from 100ms to 24h"],
-  [["--listen", "7410"], "Expected address:port, such as 0.0.0.0:7410 or [::]:7410."],
+  [["--listen", "7410"], "Expected address:port, such as 0.0.0.0:7410 or [::]:7410, or :7410"],
   [["--listen", "::1:7410"], "Expected address:port"],
   [["--listen", "web.example.org:7410"], "Expected address:port"],
   [["--listen", "127.0.0.1:65536"], "Expected address:port"],
@@ -122,6 +122,7 @@ test.each([
 
 test("it can be found where it is told, and not while it reports once", () => {
   expect(settingsOf().settings!.listen).toBeUndefined();
+  expect(settingsOf("--listen", ":7410").settings!.listen).toEqual({ host: "", port: 7_410 });
   expect(settingsOf("--listen", "[::]:7410").settings!.listen).toEqual({ host: "::", port: 7_410 });
   expect(settingsOf("--listen", "0.0.0.0:7410", "--once").settings!.listen).toBeUndefined();
 });

@@ -138,7 +138,9 @@ export class PodProcess {
       new RegExp([...mounts.keys()].join("|"), "g"),
       (mountPath) => mounts.get(mountPath)!,
     );
-    return this.#place.network.resolve(local).replaceAll("0.0.0.0", this.#place.address);
+    return this.#place.network
+      .resolve(local)
+      .replace(/0\.0\.0\.0|(?<=^--listen=)(?=:)/g, this.#place.address);
   }
 
   /** The path of the file that receives the containers' output. */

@@ -75,7 +75,7 @@ spec:
             - --scrape-group={{ $name }}
             - --data-dir=/var/lib/mon-agent
             - --buffer-size={{ $scraper.bufferSize }}
-            - --listen=0.0.0.0:7410
+            - --listen=:7410
             # The other collectors would report the node a second time.
             - --include=uptime
           env:
