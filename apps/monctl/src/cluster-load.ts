@@ -69,7 +69,7 @@ export async function withLoad(
     return samples;
   };
   const unknown = (): undefined => undefined;
-  const [read, ring, raft, scrapers, signers] = await Promise.all([
+  const [read, ring, raft, scrapers, signers, status] = await Promise.all([
     readFigures(nodeIds, evaluate).catch((error: unknown) => {
       notes.push(`the load is not known: ${printable(ConnectError.from(error).rawMessage)}`);
       return undefined;
@@ -82,6 +82,7 @@ export async function withLoad(
       .getCaller({}, call)
       .then(({ mayAdminister }) => (mayAdminister ? admin.listSigners({}, call) : undefined))
       .catch(unknown),
+    listed.isStoreShared ? admin.status({}, call).catch(unknown) : undefined,
   ]);
   if (signers?.nodeIds.length === 0 && signers.silentNodeIds.length > 0)
     notes.push("no broker that responds has the CA's key, which join tokens need");
@@ -96,6 +97,7 @@ export async function withLoad(
         nowMs,
         scrapers: scrapers?.missing.length === 0 ? scrapers.agents : undefined,
         signers,
+        store: status?.store && { nodeId: status.brokerId, servers: status.store.servers },
       })
     : [];
   return {
@@ -167,6 +169,7 @@ function headroomText(headroom: Headroom | undefined): string {
 function lossCells({
   machine,
   nodeIds,
+  redisServers,
   copiesLeft,
   keepsMajority,
   targets,
@@ -177,8 +180,9 @@ function lossCells({
     [targets.moved > 0 && `${targets.moved} move`, targets.unscraped > 0 && `${targets.unscraped} STOP`]
       .filter(Boolean)
       .join(", ");
+  const parts = [...nodeIds, ...redisServers.map((name) => `Redis ${name}`)].join(", ");
   return [
-    printable(nodeIds.join() === machine ? machine : `${machine} (${nodeIds.join(", ")})`),
+    printable(parts === machine ? machine : `${machine} (${parts})`),
     copiesLeft === undefined ? "shared store" : copiesLeft === 0 ? "NONE of some data" : String(copiesLeft),
     keepsMajority ? "kept" : "LOST",
     scraped === undefined ? "not known" : scraped || "-",

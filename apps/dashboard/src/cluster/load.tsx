@@ -141,10 +141,11 @@ function Losses({ layout }: { layout: ClusterLayout }): VNode {
       id: "machine",
       title: t.machine,
       isRowHeader: true,
-      cell: ({ machine, nodeIds }) => (
+      cell: ({ machine, nodeIds, redisServers }) => (
         <>
           {machine}
           {nodeIds.join() !== machine && <small class="cluster-note">{nodeIds.join(", ")}</small>}
+          {redisServers.length > 0 && <small class="cluster-note">Redis {redisServers.join(", ")}</small>}
         </>
       ),
     },

@@ -60,5 +60,7 @@ export function useMachineLosses(layout: ClusterLayout): MachineLoss[] {
   ).data;
   const signers = useRpc(AdminService.method.listSigners, mayAdminister ? {} : null, options).data;
   const scrapers = targets?.missing.length === 0 ? targets.agents : undefined;
-  return machineLossesOf(layout, { nowMs: usePageTools().clock.now(), scrapers, signers });
+  const status = useRpc(AdminService.method.status, layout.copies === undefined ? {} : null, options).data;
+  const store = status?.store && { nodeId: status.brokerId, servers: status.store.servers };
+  return machineLossesOf(layout, { nowMs: usePageTools().clock.now(), scrapers, signers, store });
 }

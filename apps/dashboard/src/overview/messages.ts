@@ -142,6 +142,7 @@ export const messages: Catalogue<OverviewMessages> = {
       copies_missing: "副本缺失",
       data_damaged: "数据损坏",
       no_leader: "集群没有 Leader",
+      zone_majority: "失去一个可用区将丧失多数派",
       log_unusable: "Raft 日志不可用",
       ring_change_hangs: "哈希环变更停滞",
       certificate_ends: "证书即将或已经过期",

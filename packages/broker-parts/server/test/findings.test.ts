@@ -400,3 +400,19 @@ it("names the brokers whose notifications fail, once for each problem", () => {
     { kind: "alert_delivery", severity: "notice", brokerIds: ["a"] },
   ]);
 });
+
+it.each([
+  [["east", "east", "west"], "abc", "zone east would end the majority: it has 2 of 3 voters"],
+  [["east", "west"], "a", "zone east would end the majority: it has 1 of 1 voters"],
+  [["east", "east", "east", "west", "north"], "abcde", "it has 3 of 5 voters"],
+  [["east", "east", "west", "north"], "acd", undefined],
+  [["east", "east", "east"], "abc", undefined],
+  [["", "", "west"], "abc", undefined],
+])("checks whether the zones %j with the voters %s outlast the loss of one", (zones, voters, text) => {
+  const members = zones.map((zone, i) => member("abcde"[i]!, { zone }));
+  expect(findings({ cluster: clusterOf({ members, voters: [...voters] }) })).toMatchObject(
+    text === undefined
+      ? []
+      : [{ kind: "zone_majority", severity: "warning", summary: expect.stringContaining(text) }],
+  );
+});

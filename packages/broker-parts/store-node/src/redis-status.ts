@@ -22,6 +22,7 @@ export async function redisServers(
       version: fact?.version ?? "",
       problem,
       replicas,
+      replicaNames: [...(health.replicaNames ?? [])],
       persistence: fact === undefined ? "" : persistenceOf(fact),
       bytes: BigInt(usedBytes),
       bytesMax: BigInt(maxMemoryBytes ?? fact?.maxMemoryBytes ?? 0),

@@ -52,12 +52,24 @@ interface Scraper {
   readonly jobs: readonly { readonly activeTargets: number }[];
 }
 
+/** The Redis primaries of a shared store, as one broker sees them. */
+interface SharedStore {
+  readonly nodeId: string;
+  readonly servers: readonly {
+    readonly name: string;
+    readonly replicas: number;
+    readonly replicaNames: readonly string[];
+  }[];
+}
+
 /** What the cluster lacks without one machine, in addition to the brokers that are down already. */
 export interface MachineLoss {
   /** If all brokers are on one machine, each is listed by its id instead. */
   readonly machine: string;
   readonly nodeIds: readonly string[];
-  /** The fewest copies that any sample may have left; undefined if the brokers share a store. */
+  /** `host:port` of its Redis primaries and replicas. */
+  readonly redisServers: readonly string[];
+  /** The fewest copies that any sample may have left; undefined if the servers of a shared store are not known. */
   readonly copiesLeft: number | undefined;
   readonly keepsMajority: boolean;
   /** The targets of its agents that others of their group take over, and those that have no other agent. Undefined if not known. */
@@ -76,6 +88,7 @@ export function machineLossesOf(
     readonly nowMs: number;
     readonly scrapers?: readonly Scraper[] | undefined;
     readonly signers?: { readonly nodeIds: readonly string[] } | undefined;
+    readonly store?: SharedStore | undefined;
   },
 ): MachineLoss[] {
   const { nowMs, signers } = others;
@@ -86,8 +99,14 @@ export function machineLossesOf(
   const isOneMachine = new Set(brokers.map(({ machine }) => machine)).size === 1;
   const nameOf = ({ machine, nodeId }: ClusterLayout["brokers"][number]): string =>
     isOneMachine ? nodeId : machine;
-  return [...new Set(running.map(nameOf))].map((machine) => {
-    const nodeIds = running.filter((broker) => nameOf(broker) === machine).map(({ nodeId }) => nodeId);
+  const shards = copies === undefined && others.store !== undefined ? shardsOf(others.store, brokers) : [];
+  const servers = shards.flat();
+  return [...new Set([...running.map(nameOf), ...servers.map(({ machine }) => machine)])].map((machine) => {
+    const nodeIds = running
+      .filter((broker) => nameOf(broker) === machine || broker.machine === machine)
+      .map(({ nodeId }) => nodeId);
+    const serversLeft = shards.map((shard) => shard.filter((server) => server.machine !== machine).length);
+    const sharedCopiesLeft = shards.length === 0 ? undefined : Math.min(...serversLeft);
     const gone = brokers.filter(({ nodeId, isUp }) => !isUp || nodeIds.includes(nodeId));
     const voters = (some: typeof brokers): number => some.filter(({ isVoter }) => isVoter).length;
     // An agent's id is the machine's name, with or without its domain.
@@ -104,11 +123,34 @@ export function machineLossesOf(
     return {
       machine,
       nodeIds,
+      redisServers: servers.filter((server) => server.machine === machine).map(({ name }) => name),
       copiesLeft:
-        copies === undefined ? undefined : Math.max(0, copies - gone.filter(({ hasData }) => hasData).length),
+        copies === undefined
+          ? sharedCopiesLeft
+          : Math.max(0, copies - gone.filter(({ hasData }) => hasData).length),
       keepsMajority: 2 * (voters(brokers) - voters(gone)) > voters(brokers),
       targets: scrapers && targets,
       hasOnlyKey,
     };
   });
+}
+
+/** Returns the servers of each shard with their machines, or none if a broker of an older release has not named the replicas. */
+function shardsOf(
+  { nodeId, servers }: SharedStore,
+  brokers: ClusterLayout["brokers"],
+): { readonly name: string; readonly machine: string }[][] {
+  if (servers.some(({ replicas, replicaNames }) => replicas > replicaNames.length)) return [];
+  const machineOf = (name: string): string => {
+    const host = name.replace(/:\d+$/, "").replace(/^\[|\]$/g, "");
+    const isLocal = ["localhost", "127.0.0.1", "::1"].includes(host) || host.startsWith("/");
+    const isHere = (broker: ClusterLayout["brokers"][number]): boolean =>
+      isLocal
+        ? broker.nodeId === nodeId
+        : `${broker.machine}.`.startsWith(`${host}.`) || host.startsWith(`${broker.machine}.`);
+    return brokers.find(isHere)?.machine ?? host;
+  };
+  return servers.map(({ name, replicaNames }) =>
+    [name, ...replicaNames].map((each) => ({ name: each, machine: machineOf(each) })),
+  );
 }

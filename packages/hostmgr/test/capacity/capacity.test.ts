@@ -110,3 +110,26 @@ it("names the targets that would stop, and the only key", () => {
     hasOnlyKey: undefined,
   });
 });
+
+it("counts the Redis servers of each machine", () => {
+  const lossesWith = (...servers: { name: string; replicas: number; replicaNames: string[] }[]) =>
+    machineLossesOf(layout(undefined, three), { nowMs: 0, store: { nodeId: "b", servers } }).map(
+      ({ machine, copiesLeft, redisServers }) => [machine, copiesLeft, redisServers.length],
+    );
+  expect(
+    lossesWith(
+      { name: "mon-1:6379", replicas: 1, replicaNames: ["mon-1.example.org:6380"] },
+      { name: "127.0.0.1:6379", replicas: 1, replicaNames: ["db.example.org:6379"] },
+    ),
+  ).toEqual([
+    [three.a, 0, 2],
+    [three.b, 1, 1],
+    [three.c, 2, 0],
+    ["db.example.org", 1, 1],
+  ]);
+  expect(lossesWith({ name: "mon-1:6379", replicas: 1, replicaNames: [] })[0]).toEqual([
+    three.a,
+    undefined,
+    0,
+  ]);
+});

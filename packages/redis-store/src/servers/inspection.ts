@@ -70,8 +70,20 @@ const lagSecondsMax = 10;
 
 /** Returns the number of a primary's replicas that are online, and have responded recently. */
 export function replicasInSync(info: Info): number {
-  return onlineReplicas(info).filter((line) => Number(/\blag=(\d+)/.exec(line)?.[1] ?? 0) <= lagSecondsMax)
-    .length;
+  return onlineReplicas(info).filter(isInSync).length;
+}
+
+/** Returns `host:port` of the replicas that {@link replicasInSync} counts. */
+export function replicaNamesInSync(info: Info, primaryName: string): string[] {
+  const primary = { host: primaryName.replace(/:\d+$/, ""), port: 0 };
+  return onlineReplicas(info)
+    .filter(isInSync)
+    .map((line) => replicaAddress(line, primary))
+    .map(({ host, port }) => `${host}:${port}`);
+}
+
+function isInSync(line: string): boolean {
+  return Number(/\blag=(\d+)/.exec(line)?.[1] ?? 0) <= lagSecondsMax;
 }
 
 /** Returns the addresses of a primary's replicas that are online. A loopback address means the primary's own machine. */

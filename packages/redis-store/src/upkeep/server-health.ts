@@ -1,4 +1,4 @@
-import { infoFrom, replicasInSync } from "../servers/inspection.ts";
+import { infoFrom, replicaNamesInSync, replicasInSync } from "../servers/inspection.ts";
 import { assertRequiredCommands, type ProbedStore } from "../servers/required-commands.ts";
 import type { PrimarySlots } from "../servers/server-commands.ts";
 
@@ -16,6 +16,8 @@ export interface ServerHealth {
   readonly fragmentation: number;
   /** The number of replicas that are connected and in sync, as of the server's last response. */
   readonly replicas: number;
+  /** `host:port` of each of these replicas; absent if the server did not respond to this check. */
+  readonly replicaNames?: readonly string[];
   /** Set while the store requires persistence, and the server has neither an append-only file nor a replica in sync. */
   readonly hasOnlyCopy?: true;
 }
@@ -75,7 +77,7 @@ export class ServerHealthWatch {
   async #lookAt({ name, tag }: PrimarySlots, before: HealthCheck | undefined): Promise<HealthCheck> {
     const { servers, keys, timeoutMs = 1_000 } = this.#deps;
     const signal = AbortSignal.timeout(timeoutMs);
-    const reading = this.#readFigures(tag, signal);
+    const reading = this.#readFigures({ name, tag }, signal);
     try {
       const [figures] = await Promise.all([
         reading,
@@ -94,7 +96,10 @@ export class ServerHealthWatch {
     }
   }
 
-  async #readFigures(tag: string, signal: AbortSignal): Promise<Omit<ServerHealth, "name" | "problem">> {
+  async #readFigures(
+    { name, tag }: Pick<PrimarySlots, "name" | "tag">,
+    signal: AbortSignal,
+  ): Promise<Omit<ServerHealth, "name" | "problem">> {
     const sections = await this.#deps.servers.read(
       tag,
       [
@@ -110,6 +115,7 @@ export class ServerHealthWatch {
       maxMemoryBytes: number("maxmemory"),
       fragmentation: number("mem_fragmentation_ratio"),
       replicas: replicasInSync(info),
+      replicaNames: replicaNamesInSync(info, name),
     };
   }
 

@@ -17,7 +17,9 @@ export interface ObservedMember {
   readonly exclusion: string | undefined;
   readonly idleSettings: readonly IdleSetting[];
   /** Returns undefined while the Raft log cannot be used. */
-  raftStatus(): { readonly leaderId: string | undefined } | undefined;
+  raftStatus():
+    | { readonly leaderId: string | undefined; readonly conf: { readonly voters: Iterable<string> } }
+    | undefined;
   /** How long ago another member answered, in milliseconds; undefined for the broker itself. */
   silentMsOf(nodeId: string): number | undefined;
   /** The state of a member as operators should see it. Default: the state that the cluster has agreed on. */
@@ -43,6 +45,7 @@ export function clusterFactsOf(
     scope: state.scope,
     isLogUsable: status !== undefined,
     leaderId: status?.leaderId,
+    voters: status && [...status.conf.voters],
     exclusion: cluster.exclusion,
     idleSettings: cluster.idleSettings,
     members: [...state.members.values()].sort(byId).map((member) => ({
@@ -50,6 +53,7 @@ export function clusterFactsOf(
       state: cluster.reportedStateOf?.(member.nodeId) ?? member.state,
       isEvicted: member.isEvicted,
       version: softwareVersion(member.version),
+      zone: member.zone,
       agentAddress: member.agentAddress,
       silentMs: cluster.silentMsOf(member.nodeId),
       takesReports: cluster.takesReports(member.nodeId),

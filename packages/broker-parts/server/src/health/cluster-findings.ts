@@ -112,6 +112,25 @@ const agreement: Check = ({ isLogUsable, leaderId, members }) => {
   });
 };
 
+/** A cluster in a single zone gets no finding, because it is not meant to outlast that zone. */
+const zoneMajority: Check = ({ members, voters = [] }) => {
+  const zones = Map.groupBy(
+    members.filter(({ state }) => state !== "left"),
+    ({ zone = "" }) => zone,
+  );
+  if (zones.size < 2) return undefined;
+  for (const [zone, inZone] of zones) {
+    const ids = inZone.map(({ nodeId }) => nodeId).filter((id) => voters.includes(id));
+    if (zone === "" || ids.length === 0 || 2 * ids.length < voters.length) continue;
+    return about("zone_majority", "warning", ids, {
+      summary: `the loss of zone ${zone} would end the majority: it has ${ids.length} of ${voters.length} voters`,
+      meaning: "without a majority, the cluster cannot change its members, rules or tokens",
+      remedy: "run brokers in at least three zones, with fewer than half of the voters in each",
+    });
+  }
+  return undefined;
+};
+
 /** What it means that data has no reachable copy, or only one. */
 const copiesMeanings = ["query results are incomplete", "it is lost if another disk fails"];
 
@@ -186,7 +205,17 @@ const versions: Check = ({ members }) => {
 };
 
 /** All checks. Findings of the same severity are listed in this order. */
-const checks = [down, refusedPart, fewCopies, agreement, hangingChange, refusing, silent, versions] as const;
+const checks = [
+  down,
+  refusedPart,
+  fewCopies,
+  agreement,
+  zoneMajority,
+  hangingChange,
+  refusing,
+  silent,
+  versions,
+] as const;
 
 /**
  * A member that answers again is not down, even if the cluster has not agreed on that yet. An evicted member gets no heartbeats,

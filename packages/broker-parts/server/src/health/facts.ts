@@ -184,6 +184,8 @@ export interface ClusterFacts {
   readonly isLogUsable: boolean;
   /** The leader; undefined while none is known. */
   readonly leaderId: string | undefined;
+  /** The members that vote in Raft. Default: not known. */
+  readonly voters?: readonly string[] | undefined;
   /** Why the other brokers refuse this one; undefined while they do not. */
   readonly exclusion: string | undefined;
   readonly members: readonly MemberFacts[];
@@ -206,6 +208,8 @@ export interface MemberFacts {
   /** Whether it has left because it was down, and has neither returned nor been removed. */
   readonly isEvicted?: boolean | undefined;
   readonly version: string;
+  /** Its availability zone; absent or empty if it has none. */
+  readonly zone?: string | undefined;
   /** Where `monctl` reaches it. */
   readonly agentAddress: string;
   /** The time since its last response; undefined for this broker, and for a member that has left and holds no data. */

@@ -23,6 +23,7 @@ export const findingKinds = [
   "state_damaged",
   "state_unadopted",
   "no_leader",
+  "zone_majority",
   "log_unusable",
   "ring_change_hangs",
   "certificate_ends",
