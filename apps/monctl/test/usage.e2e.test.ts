@@ -51,6 +51,32 @@ describe("monctl usage", { timeout: 60_000 }, () => {
     ]);
   });
 
+  it("counts only the series that were being written at each of two times", async () => {
+    const changeMs = Date.now() - 3 * 3_600_000;
+    const report = (minutes: number, job: string, ids: string[]) => ({
+      hostId: job,
+      timestampMs: BigInt(changeMs + minutes * 60_000),
+      samples: ids.map((id) => ({
+        name: "work_items",
+        value: 1,
+        labels: Object.entries({ job, id }).map(([name, value]) => ({ name, value })),
+      })),
+    });
+    const reports = [-16, -12, -4, 4, 12].flatMap((minutes) => [
+      report(minutes, "grows", minutes < 0 ? ["a"] : ["a", "b", "c"]),
+      report(minutes, "renews", minutes < 0 ? ["a"] : ["b"]),
+    ]);
+    await broker.monitor.push({ reports });
+    // This moves the samples to a segment, which lists its series by the hour.
+    await broker.stop();
+    broker = await broker.restart();
+    const [since, until] = [-12, 12].map((minutes) => new Date(changeMs + minutes * 60_000).toISOString());
+    const args = ["work_items", "--by", "job", "--since", since!, "--until", until!, "--json"];
+    const grown = async () =>
+      JSON.parse((await runToEnd(["usage", ...args, "--broker", broker.address])).stdout).grown;
+    expect(await grown()).toMatchObject({ jobs: [{ name: "grows", growth: 2 }] });
+  });
+
   it.each([
     [["nothing"], 0, "no series matches"],
     [["sum(x)"], 2, "expected a selector such as"],

@@ -50,6 +50,6 @@ export {
   type WindowFunction,
   withResets,
 } from "./window/functions.ts";
-export { withoutStaleMarkers } from "./window/stale-marker.ts";
+export { isStaleMarker, withoutStaleMarkers } from "./window/stale-marker.ts";
 export { Sums } from "./window/sums.ts";
 export { lookBackMs, type SampleRun, Window } from "./window/window.ts";
