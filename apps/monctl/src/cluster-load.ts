@@ -1,4 +1,4 @@
-import { ConnectError } from "@connectrpc/connect";
+import { Code, ConnectError } from "@connectrpc/connect";
 import {
   type BrokerFigures,
   type Headroom,
@@ -15,9 +15,6 @@ import { formatTable } from "./table.ts";
 import { printable } from "./text.ts";
 import { formatBytes, formatNumber } from "./units.ts";
 import type { View } from "./view.ts";
-
-/** The members must be shown although queries are slow. */
-const timeoutMs = 5_000;
 
 const percent = (share: number): string => `${Math.round(100 * share)} %`;
 const latency = (seconds: number): string =>
@@ -45,8 +42,7 @@ export async function withLoad(
   listed: ListMembersResponse,
   nowMs: number,
 ): Promise<View> {
-  const { admin, promql, targets } = broker;
-  const call = { ...broker.call, timeoutMs };
+  const { admin, promql, targets, call } = broker;
   const notes = [...view.notes];
   const members = listed.members
     .filter(({ state }) => state !== MemberState.LEFT)
@@ -55,7 +51,7 @@ export async function withLoad(
       isUp: state !== MemberState.DOWN && health <= PeerHealth.ALIVE,
     }));
   const nodeIds = members.map(({ facts }) => facts?.nodeId ?? "");
-  const evaluate: Parameters<typeof readFigures>[1] = async (query) => {
+  const evaluate: Parameters<typeof readFigures>[2] = async (query) => {
     const samples = [];
     for await (const { series } of promql.evaluate(
       { query, startMs: BigInt(nowMs), endMs: BigInt(nowMs) },
@@ -69,11 +65,15 @@ export async function withLoad(
     return samples;
   };
   const unknown = (): undefined => undefined;
-  const [read, ring, raft, scrapers, signers, status] = await Promise.all([
-    readFigures(nodeIds, evaluate).catch((error: unknown) => {
-      notes.push(`the load is not known: ${printable(ConnectError.from(error).rawMessage)}`);
-      return undefined;
-    }),
+  const noted = (subject: string) => (error: unknown) => {
+    const { code, rawMessage } = ConnectError.from(error);
+    const remedy = code === Code.DeadlineExceeded ? "; a longer --timeout waits for it" : "";
+    notes.push(`${subject} is not known: ${printable(rawMessage)}${remedy}`);
+    return undefined;
+  };
+  const [read, growth, ring, raft, scrapers, signers, status] = await Promise.all([
+    readFigures(nodeIds, "present", evaluate).catch(noted("the load")),
+    readFigures(nodeIds, "growth", evaluate).catch(noted("the growth of the load")),
     admin.getRing({ stale: true }, call).catch(unknown),
     admin.getRaftStatus({}, call).catch(unknown),
     targets.listTargets({ omitActive: true, omitDropped: true }, call).catch(unknown),
@@ -86,7 +86,9 @@ export async function withLoad(
   ]);
   if (signers?.nodeIds.length === 0 && signers.silentNodeIds.length > 0)
     notes.push("no broker that responds has the CA's key, which join tokens need");
-  const figures = nodeIds.map((nodeId, i): BrokerFigures => (members[i]!.isUp && read?.[i]) || { nodeId });
+  const figures = nodeIds.map(
+    (nodeId, i): BrokerFigures => ({ nodeId, ...(members[i]!.isUp && { ...read?.[i], ...growth?.[i] }) }),
+  );
   const layout =
     ring &&
     raft &&

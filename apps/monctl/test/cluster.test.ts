@@ -44,6 +44,26 @@ describe("cluster", () => {
     expect((await run("cluster", "-q")).stdout).toBe("b1\nb2\n");
   });
 
+  it("waits for the load as long as --timeout says, and shows it although its growth fails", async () => {
+    await using slow = await startBroker({
+      promql: {
+        async *evaluate({ query }, { timeoutMs }) {
+          if (query.includes("offset 1d") || timeoutMs()! < 30_000)
+            throw new ConnectError("slow", Code.DeadlineExceeded);
+          expect(query).toContain('instance=~"b1|b2"');
+          const labels = Object.entries({ instance: "b1", figure: "samples" }).map(([name, value]) => ({
+            name,
+            value,
+          }));
+          yield { series: [{ labels, values: [4321] }] };
+        },
+      },
+    });
+    const { stdout, stderr } = await runToEnd(["cluster", "--timeout", "60s", "--broker", slow.url]);
+    expect(stdout).toMatch(/^b1 +4321 /m);
+    expect(stderr).toContain("the growth of the load is not known");
+  });
+
   it("has a broker leave", async () => {
     expect(await run("cluster", "leave", "b2")).toEqual({ code: 0, stdout: "b2: left\n", stderr: "" });
   });

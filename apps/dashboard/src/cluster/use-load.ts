@@ -16,6 +16,7 @@ import type { ClusterAnswer } from "./member-row.ts";
 
 /** Brokers record their load once a minute. */
 const INTERVAL_MS = 20_000;
+const GROWTH_INTERVAL_MS = 120_000;
 
 export function layoutFromAnswer({ members, ring, raft }: ClusterAnswer): ClusterLayout {
   return layoutOf({
@@ -36,18 +37,26 @@ export function aloneLayout(nodeId: string): ClusterLayout {
   return { brokers: [{ nodeId, machine: nodeId, isUp: true, isVoter: false, hasData: true }], copies: 1 };
 }
 
-/** Polls the present figures of brokers. */
+/** Polls the present figures of brokers, and adds their growth when that slower query has finished. */
 export function useFigures(nodeIds: readonly string[]): Query<BrokerFigures[]> {
   const { connection, clock } = usePageTools();
-  return useQuery(
-    nodeIds.join(),
-    (signal) =>
-      readFigures(nodeIds, async (query) => {
-        const { series } = await evaluate(connection.transport, query, clock.now(), signal);
-        return series.map(({ labels, values }) => ({ labels, value: values[0]! }));
-      }),
-    { intervalMs: INTERVAL_MS, keepsPrevious: true },
-  );
+  const read = (part: "present" | "growth") => (signal: AbortSignal) =>
+    readFigures(nodeIds, part, async (query) => {
+      const { series } = await evaluate(connection.transport, query, clock.now(), signal);
+      return series.map(({ labels, values }) => ({ labels, value: values[0]! }));
+    });
+  const key = nodeIds.join();
+  const present = useQuery(key, read("present"), { intervalMs: INTERVAL_MS, keepsPrevious: true });
+  const growth = useQuery(present.data === undefined ? null : key, read("growth"), {
+    intervalMs: GROWTH_INTERVAL_MS,
+  });
+  return {
+    ...present,
+    data: present.data?.map((row) => ({
+      ...growth.data?.find(({ nodeId }) => nodeId === row.nodeId),
+      ...row,
+    })),
+  };
 }
 
 export function useMachineLosses(layout: ClusterLayout): MachineLoss[] {

@@ -1,5 +1,6 @@
 /** A broker records its own metrics once a minute. A Prometheus that scrapes the brokers adds a `job`. */
-const own = (metric: string): string => `${metric}{job=""}`;
+const ownMatcher = 'job=""';
+const own = (metric: string): string => `${metric}{${ownMatcher}}`;
 /** A value that is older than this is that of a broker that has stopped. */
 const current = (metric: string): string => `max by (instance) (last_over_time(${own(metric)}[150s]))`;
 const rate = (metric: string): string => `sum by (instance) (rate(${own(metric)}[3m]))`;
@@ -35,9 +36,14 @@ export const loadQueries: Readonly<Record<LoadFigure, string>> = {
 const dailyGrowth = (metric: string): string =>
   `max by (instance) (avg_over_time(${own(metric)}[1h]) - avg_over_time(${own(metric)}[1h] offset 1d))`;
 
-const furtherQueries = {
+/** These read only the last five minutes. */
+const presentQueries = {
+  ...loadQueries,
   /** The share of the disk that the store takes. */
   storeShare: `${current("mon_store_bytes")} / ${usable}`,
+};
+
+const growthQueries = {
   cpuGrowth: dailyGrowth("mon_cpu_time_ratio"),
   memoryGrowth: dailyGrowth("mon_memory_utilization_ratio"),
   diskGrowth: `${dailyGrowth("mon_disk_used_bytes")} / ${usable}`,
@@ -49,18 +55,24 @@ export type BrokerFigures = { readonly nodeId: string } & {
 };
 
 /**
- * Reads the figures of brokers with one query, so that a busy broker admits or refuses them together.
+ * Reads figures of brokers with one query, so that a busy broker admits or refuses them together. It selects the brokers by name, so
+ * its cost does not depend on the number of hosts.
  *
+ * @param part - the growth reads yesterday's data, so callers request it separately, and do not let the present figures depend on it
  * @param evaluate - evaluates an instant query at the present time
  */
 export async function readFigures(
   nodeIds: readonly string[],
+  part: "present" | "growth",
   evaluate: (
     query: string,
   ) => Promise<readonly { readonly labels: Readonly<Record<string, string>>; readonly value: number }[]>,
 ): Promise<BrokerFigures[]> {
-  const terms = Object.entries({ ...loadQueries, ...furtherQueries }).map(
-    ([figure, query]) => `label_replace(${query}, "figure", "${figure}", "", "")`,
+  const pattern = nodeIds.map((nodeId) => nodeId.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|");
+  const named = `${ownMatcher}, instance=~${JSON.stringify(pattern)}`;
+  const terms = Object.entries(part === "present" ? presentQueries : growthQueries).map(
+    ([figure, query]) =>
+      `label_replace(${query.replaceAll(ownMatcher, () => named)}, "figure", "${figure}", "", "")`,
   );
   const samples = (await evaluate(terms.join(" or "))).filter(({ value }) => Number.isFinite(value));
   return nodeIds.map((nodeId) => ({
