@@ -71,7 +71,7 @@ export { mutingIntervals, type Route } from "./routing/route.ts";
 export { defaultReceiver, type Relabel, Routing, type RoutingOptions } from "./routing/routing.ts";
 export { type Sender, standbyMsOf } from "./routing/senders.ts";
 export { isWatchdog } from "./routing/watchdog.ts";
-export { editRuleFile } from "./rules/edit-rule-file.ts";
+export { compareRuleFiles, editRuleFile, ruleIdOf } from "./rules/edit-rule-file.ts";
 export { watchedQuery } from "./rules/watched-query.ts";
 export { isAboutMon, isStarterAlert, isStarterRule, replacesStarterAlert } from "./starter-rules/identity.ts";
 export { extendedLabels, includesLabels, type TargetLabels } from "./starter-rules/target-labels.ts";

@@ -66,7 +66,7 @@ export function RulePage({ place }: { place: RulePlace }): VNode {
           { label: t.tabs.alerts, to: "/alerts" },
           { label: t.tabs.rules, to: "/alerts/rules" },
         ]}
-        description={rule && (group.editable ? <LastChange of={group} /> : mayDuplicate && editing.readOnly)}
+        description={rule && (group.editable ? <LastChange of={rule} /> : mayDuplicate && editing.readOnly)}
         badges={
           rule && (
             <>

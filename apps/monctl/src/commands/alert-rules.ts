@@ -82,9 +82,9 @@ function rulesView(answer: ListRuleGroupsResponse, nowMs: number): View {
     health: rule.health,
     lastError: rule.lastError || null,
     evaluatedAtMs: jsonInteger(rule.evaluatedAtMs),
-    ...(group.changedBy !== "" && {
-      changedBy: group.changedBy,
-      changedAtMs: jsonInteger(group.changedAtMs),
+    ...(rule.changedBy !== "" && {
+      changedBy: rule.changedBy,
+      changedAtMs: jsonInteger(rule.changedAtMs),
     }),
   }));
   return {

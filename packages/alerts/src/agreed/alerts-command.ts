@@ -15,9 +15,22 @@ export type AlertsChange = Authored &
     /** Ends a silence at the command's timestamp. */
     | { readonly type: "endSilence"; readonly id: string }
     /** Creates or replaces the rule file with this name. */
-    | ({ readonly type: "putRules"; readonly name: string; readonly text: string } & RulesCondition)
+    | ({
+        readonly type: "putRules";
+        readonly name: string;
+        readonly text: string;
+        readonly rules?: RuleIds | undefined;
+      } & RulesCondition)
     | ({ readonly type: "removeRules"; readonly name: string } & RulesCondition)
   );
+
+/** The ids of a file's rules. Version 0.5 ignores them, so set them only when all members are newer. */
+export interface RuleIds {
+  /** The rules that the change leaves as they are, which keep their authors. */
+  readonly kept: readonly string[];
+  /** The rules that the change adds or alters. */
+  readonly changed: readonly string[];
+}
 
 interface RulesCondition {
   /**
@@ -109,6 +122,7 @@ function problemOf(change: unknown): string | undefined {
     id,
     name,
     text,
+    rules = { kept: [], changed: [] },
     alerts,
     createdAtMs = 0,
     createdBy,
@@ -124,6 +138,12 @@ function problemOf(change: unknown): string | undefined {
     case "putRules":
       if (typeof text !== "string" || text.length > agreedLimits.ruleFileCharacters)
         return `expected rules of at most ${agreedLimits.ruleFileCharacters} characters`;
+      if (
+        ![Object(rules).kept, Object(rules).changed].every(
+          (ids) => Array.isArray(ids) && ids.every((each) => isText(each, 1)),
+        )
+      )
+        return "expected lists of the ids of rules";
       return isText(name, 1) ? undefined : "expected a name for the rules";
     case "removeRules":
       return isText(name, 1) ? undefined : "expected the name of rules";

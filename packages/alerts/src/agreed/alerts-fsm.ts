@@ -8,6 +8,7 @@ import {
   agreedLimits,
   decodeAlertsCommand,
   encodeAlertsCommand,
+  type RuleIds,
 } from "./alerts-command.ts";
 
 /** The outcome of a command. A rejected command has no effect. */
@@ -23,6 +24,12 @@ export interface LastChange {
   readonly changedAtMs: number;
 }
 
+/** The last change of a rule file. */
+interface FileChange extends LastChange {
+  /** The last change of each rule whose author is known, by the rule's id. */
+  readonly rules?: Readonly<Record<string, LastChange>>;
+}
+
 interface Snapshot {
   readonly version: number;
   readonly silences: readonly Silence[];
@@ -30,7 +37,7 @@ interface Snapshot {
   /** The oldest first. It is omitted if empty, so that the hash equals that of members that do not know the field. */
   readonly acknowledgements?: readonly Acknowledgement[];
   /** It is omitted if empty too. */
-  readonly ruleChanges?: readonly (readonly [name: string, LastChange])[];
+  readonly ruleChanges?: readonly (readonly [name: string, FileChange])[];
 }
 
 /** The silences, acknowledgements and rules that the members of a cluster agree on, as a state machine for `@mon/raft`. */
@@ -39,7 +46,7 @@ export class AlertsFsm {
   #silences = new Map<string, Silence>();
   #rules = new Map<string, string>();
   #acknowledgements = new Map<string, Acknowledgement>();
-  #ruleChanges = new Map<string, LastChange>();
+  #ruleChanges = new Map<string, FileChange>();
 
   /** @param changed - called after each change; must not throw */
   constructor(changed: () => void = () => {}) {
@@ -62,7 +69,7 @@ export class AlertsFsm {
   }
 
   /** The last change of each rule file whose author is known. */
-  get ruleChanges(): ReadonlyMap<string, LastChange> {
+  get ruleChanges(): ReadonlyMap<string, FileChange> {
     return this.#ruleChanges;
   }
 
@@ -131,9 +138,10 @@ export class AlertsFsm {
       void encodeAlertsCommand({ atMs: 0, change });
     for (const silence of machine.silences) check({ type: "putSilence", silence });
     for (const [name, rules] of machine.rules) check({ type: "putRules", name, text: rules });
-    for (const [name, { changedBy, changedAtMs }] of machine.ruleChanges)
-      if (typeof changedBy !== "string" || !Number.isSafeInteger(changedAtMs))
-        throw new RangeError(`expected the author and the time of the last change of the rules ${name}`);
+    for (const [name, file] of machine.ruleChanges)
+      for (const { changedBy, changedAtMs } of [file, ...Object.values(file.rules ?? {})])
+        if (typeof changedBy !== "string" || !Number.isSafeInteger(changedAtMs))
+          throw new RangeError(`expected the author and the time of the last change of the rules ${name}`);
     for (const each of machine.acknowledgements.values())
       check({ ...each, type: "acknowledge", alerts: [each] });
     return machine;
@@ -201,7 +209,7 @@ export class AlertsFsm {
           return `there are ${agreedLimits.ruleFiles} rule files already`;
         this.#rules.set(change.name, change.text);
         if (last === undefined) this.#ruleChanges.delete(change.name);
-        else this.#ruleChanges.set(change.name, last);
+        else this.#noteAuthor(change.name, last, change.rules);
         return undefined;
       case "removeRules":
         this.#ruleChanges.delete(change.name);
@@ -213,6 +221,17 @@ export class AlertsFsm {
       default:
         return change satisfies never;
     }
+  }
+
+  #noteAuthor(name: string, last: LastChange, ids: RuleIds | undefined): void {
+    const known = new Map(Object.entries(this.#ruleChanges.get(name)?.rules ?? {}));
+    const rules =
+      ids &&
+      Object.fromEntries([
+        ...ids.kept.flatMap((id) => (known.has(id) ? [[id, known.get(id)]] : [])),
+        ...ids.changed.map((id) => [id, last]),
+      ]);
+    this.#ruleChanges.set(name, { ...last, ...(rules && { rules }) });
   }
 
   #applyAcknowledgement(change: AcknowledgementChange, atMs: number): void {

@@ -1,6 +1,8 @@
+import { hash } from "node:crypto";
 import { formatDuration, InvalidInputError } from "@mon/base/internal";
 import { hasPrometheusRule, parseYaml } from "@mon/config-file/internal";
 import { Document, isCollection } from "yaml";
+import type { RuleIds } from "../agreed/alerts-command.ts";
 import type { NamedText, Rule, RuleGroup } from "./rule.ts";
 import { parseRuleFile } from "./rule-file.ts";
 
@@ -62,6 +64,21 @@ export function editRuleFile(text: string, { group, previous, rule }: RuleEdit):
       "a value that the rule inherits from its group or an anchor cannot be removed",
     );
   return result.length === 0 ? "" : edited;
+}
+
+/** Identifies a rule within its file by its content, so that each change of the rule gives it a new id. */
+export function ruleIdOf(group: string, rule: Rule): string {
+  return hash("sha256", JSON.stringify([group, keyOf(rule)])).slice(0, 16);
+}
+
+/** Compares the rules of two versions of a file. */
+export function compareRuleFiles(before: string, after: string): RuleIds {
+  const idsOf = (text: string): Set<string> =>
+    new Set(
+      parseRuleFile(text).groups.flatMap(({ name, rules }) => rules.map((rule) => ruleIdOf(name, rule))),
+    );
+  const [old, ids] = [idsOf(before), idsOf(after)];
+  return { kept: [...ids].filter((id) => old.has(id)), changed: [...ids].filter((id) => !old.has(id)) };
 }
 
 function validGroups(text: string): readonly RuleGroup[] {

@@ -1,4 +1,5 @@
 import type { Acknowledgement, AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/internal";
+import { agreedCommandVersion, safeDefaultsSince } from "@mon/cluster";
 import {
   alertCollections,
   alertsPart,
@@ -8,6 +9,7 @@ import {
   encodeItems,
   type SharedLog,
 } from "@mon/shared-state";
+import type { AlertCluster } from "./alert-cluster.ts";
 
 const proposeTimeoutMs = 10_000;
 
@@ -22,14 +24,28 @@ export interface AlertAgreement {
 }
 
 /** Opens the alerts' part of a log. Each change gets its time and a timeout. */
-export function openAgreement(log: SharedLog, now: () => number): AlertAgreement {
+export function openAgreement(
+  log: SharedLog,
+  now: () => number,
+  cluster?: Pick<AlertCluster, "state">,
+): AlertAgreement {
   const part = log.open(alertsPart);
+  // A member of 0.5 would not store the authors of single rules, and its state would then differ from that of the others.
+  const compatible = (change: AlertsChange | AcknowledgementChange): typeof change =>
+    change.type === "putRules" &&
+    cluster !== undefined &&
+    agreedCommandVersion(cluster.state) < safeDefaultsSince
+      ? { ...change, rules: undefined }
+      : change;
   return {
     get machine() {
       return part.state;
     },
     propose: (change) =>
-      part.propose({ atMs: now(), change }, { signal: AbortSignal.timeout(proposeTimeoutMs) }),
+      part.propose(
+        { atMs: now(), change: compatible(change) },
+        { signal: AbortSignal.timeout(proposeTimeoutMs) },
+      ),
     subscribe: (listener) => part.subscribe(listener),
   };
 }

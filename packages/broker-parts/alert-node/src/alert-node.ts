@@ -129,7 +129,7 @@ export class AlertNode {
       },
     });
     const now = (): number => deps.clock.now();
-    const agreement = openAgreement(deps.log, now);
+    const agreement = openAgreement(deps.log, now, deps.cluster);
     this.#agreement = agreement;
     const reads = {
       series: deps.series,

@@ -65,11 +65,12 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
   return {
     async listRuleGroups() {
       const { groups, posted, missingBrokerIds } = await all({ loadRules: true });
-      const { activeAlerts, identifiedGroups } = await loadedLater();
+      const { activeAlerts, authoredRules, identifiedGroups } = await loadedLater();
       return {
         groups: identifiedGroups(groups).map((group) => ({
           ...group,
           ...editsOf(group.file),
+          rules: authoredRules(agreement, group),
         })),
         missingBrokerIds: [...missingBrokerIds],
         problems: [...problems()],
@@ -170,14 +171,15 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
 
     async applyRules({ name, text }, context) {
       audit(context, { name });
-      const { parseRuleFile } = await loadedLater();
+      const { compareRuleFiles, parseRuleFile } = await loadedLater();
       const { problems: found } = parseRuleFile(text);
       if (found.length > 0) {
         const lines = found.map(({ line, column, message }) => `${name}:${line}:${column}: ${message}`);
         throw new ConnectError(lines.join("\n"), Code.InvalidArgument);
       }
+      const rules = compareRuleFiles(agreement.machine.rules.get(name) ?? "", text);
       await refusing(Code.InvalidArgument, () =>
-        agreement.propose({ type: "putRules", name, text, changedBy: identityOf(context) }),
+        agreement.propose({ type: "putRules", name, text, rules, changedBy: identityOf(context) }),
       );
       return {};
     },

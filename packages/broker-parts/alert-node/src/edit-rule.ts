@@ -1,9 +1,9 @@
 import { hash } from "node:crypto";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { Rule } from "@mon/alerts";
-import { editRuleFile } from "@mon/alerts/internal";
+import { compareRuleFiles, editRuleFile, ruleIdOf } from "@mon/alerts/internal";
 import { InvalidInputError, isInvalidDocument } from "@mon/base/internal";
-import { type AlertRule, type EditRuleRequest, RuleKind } from "@mon/proto";
+import { type AlertRule, type EditRuleRequest, type RuleGroup, RuleKind } from "@mon/proto";
 import type { AlertAgreement } from "./agreement.ts";
 import { refusing } from "./refusing.ts";
 
@@ -30,7 +30,9 @@ export async function editRule(
     try {
       return await refusing(Code.InvalidArgument, () =>
         agreement.propose(
-          text === "" ? { type: "removeRules", ...file } : { type: "putRules", ...file, text },
+          text === ""
+            ? { type: "removeRules", ...file }
+            : { type: "putRules", ...file, text, rules: compareRuleFiles(base, text) },
         ),
       );
     } catch (error) {
@@ -38,6 +40,15 @@ export async function editRule(
       if (!isConflict || attempt === attemptsMax) throw error;
     }
   }
+}
+
+/** Returns the rules of a group, each with its last change if that is known. */
+export function authoredRules({ machine }: AlertAgreement, { file, name, rules }: RuleGroup): AlertRule[] {
+  const changes = machine.ruleChanges.get(file)?.rules;
+  return rules.map((rule) => {
+    const last = changes?.[ruleIdOf(name, ruleOf(rule))];
+    return last ? { ...rule, changedBy: last.changedBy, changedAtMs: BigInt(last.changedAtMs) } : rule;
+  });
 }
 
 function editedText(base: string, { file, group, previous, rule }: EditRuleRequest): string {

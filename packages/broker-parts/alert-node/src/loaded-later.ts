@@ -1,11 +1,12 @@
 /** The modules that a broker imports lazily, as one chunk, so that it starts faster. */
 export { parseRuleFile } from "@mon/alerts";
+export { compareRuleFiles } from "@mon/alerts/internal";
 export { acknowledgeAlerts, unacknowledgeAlerts } from "./acknowledgements.ts";
 export { AlertEngine } from "./alert-engine.ts";
 export { answerAlerts } from "./alert-routes.ts";
 export { ApiServer } from "./api-v2/api-server.ts";
 export { problemsOfAlertFiles, problemsOfRoutingFile } from "./check-alert-files.ts";
-export { editRule } from "./edit-rule.ts";
+export { authoredRules, editRule } from "./edit-rule.ts";
 export { withHostStates } from "./host-states.ts";
 export { explainAlertRoute } from "./inspect/explain-route.ts";
 export { getAlert } from "./inspect/get-alert.ts";
