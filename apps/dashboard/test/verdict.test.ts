@@ -13,6 +13,7 @@ import {
   StatusResponseSchema,
 } from "@mon/proto";
 import { describe, expect, it } from "vitest";
+import { filterFrom, matcherOf } from "../src/hosts/host-selection.ts";
 import { messages as hostMessages } from "../src/hosts/messages.ts";
 import { Format } from "../src/i18n/format.ts";
 import { pointFromStatus } from "../src/intake/intake-history.ts";
@@ -136,6 +137,24 @@ describe("the problems", () => {
       "bad: Full (2 alerts): a, b · since Jan 1 00:00 > /alerts Full",
       "bad: Hot: c · since Jan 1 00:00 > /alerts/f-c 0",
     ]);
+  });
+
+  it("link to exactly the hosts that they count", () => {
+    const maintained = hostOf("m", { state: "down", maintenance: create(HostMaintenanceSchema) });
+    const outages = [create(FleetOutageSchema, { keys: ["a", "b", "c"] })];
+    for (const fleet of [
+      fleetOf(...["a", "b", "c"].map(down), maintained),
+      { ...fleetOf(...["a", "b", "c", "d", "e"].map(down), maintained), outages },
+    ]) {
+      const listed = problemsOf({ ...usual, fleet }, wording).map(({ link }) => {
+        const filter = filterFrom(new URLSearchParams(link.params as Record<string, string>));
+        return fleet.hosts
+          .filter(matcherOf(filter))
+          .map(({ key }) => key)
+          .join("");
+      });
+      expect(listed).toEqual(fleet.outages.length === 0 ? ["abc"] : ["abc", "de"]);
+    }
   });
 
   it("say why no host is marked as down when very many fail", () => {

@@ -75,6 +75,7 @@ const TONES: Partial<Record<Condition, Tone>> = {
   suspect: "warning",
   degraded: "warning",
   healthy: "good",
+  maintenance: "waiting",
 };
 
 export const byName: (a: string, b: string) => number = new Intl.Collator("en", { numeric: true }).compare;
@@ -105,10 +106,12 @@ export function needsAttention(host: FleetHost): boolean {
 }
 
 /** The states that the console shows, from worst to best. */
-export const CONDITIONS: readonly Condition[] = ["down", "critical", ...STATES.slice(1)];
-export type Condition = State | "critical";
+export const CONDITIONS: readonly Condition[] = ["down", "critical", ...STATES.slice(1), "maintenance"];
+export type Condition = State | "critical" | "maintenance";
 
+/** Each host has one condition, by which all views show, count and filter it. */
 export function conditionOf(host: HostCondition): Condition {
+  if (host.maintenance !== undefined) return "maintenance";
   return isCritical(host) ? "critical" : host.state;
 }
 

@@ -1,10 +1,11 @@
 import type { ComponentChildren, VNode } from "preact";
 import type { Format } from "../i18n/format.ts";
 import { pathOf } from "../shell/route.ts";
-import { Badge, Status } from "../ui/badge.tsx";
+import { Badge } from "../ui/badge.tsx";
 import { Link } from "../ui/link.tsx";
 import { Meter } from "../ui/meter.tsx";
 import type { Column } from "../ui/table.tsx";
+import { ConditionStatus } from "./condition-status.tsx";
 import {
   conditionOf,
   currentValue,
@@ -16,7 +17,6 @@ import {
   needsAttention,
   RESOURCES,
   type Resource,
-  toneOf,
 } from "./fleet.ts";
 import {
   agentOf,
@@ -27,7 +27,7 @@ import {
   type FleetDetails,
   urgencyOf,
 } from "./host-details.ts";
-import { type HostGroup, labelTerm, SYSTEM_COLUMNS } from "./host-selection.ts";
+import { COMPARED_MAX, type HostGroup, labelTerm, SYSTEM_COLUMNS } from "./host-selection.ts";
 import { type HostMessages, reasonText } from "./messages.ts";
 
 /** A host, or the heading of a group with the means of its hosts. */
@@ -71,6 +71,7 @@ export function groupRow(group: HostGroup, usage: FleetUsage | undefined): Group
 
 export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
   const { t, format, usage, isSystem, groupLabel, sortColumn, compared, onCompare } = context;
+  const isFull = compared.length >= COMPARED_MAX;
   const either =
     (
       ofHost: (host: FleetHost) => ComponentChildren,
@@ -90,6 +91,8 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
           type="checkbox"
           aria-label={t.compareHost(key)}
           checked={compared.includes(key)}
+          disabled={isFull && !compared.includes(key)}
+          title={isFull ? t.comparedMax(COMPARED_MAX) : undefined}
           onChange={() => onCompare(key)}
         />
       )),
@@ -121,12 +124,7 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       sorts: "ascending",
       width: "118px",
       cell: either(
-        (host) =>
-          host.maintenance === undefined ? (
-            <Status tone={toneOf(conditionOf(host))} label={t.states[conditionOf(host)]} />
-          ) : (
-            <Status tone="waiting" icon="maintenance" label={t.maintenance} />
-          ),
+        (host) => <ConditionStatus condition={conditionOf(host)} />,
         ({ troubled }) => troubled > 0 && <Badge tone="bad">{t.troubled(troubled)}</Badge>,
       ),
     },

@@ -2,11 +2,11 @@ import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";
 import { useRoute } from "../shell/router.ts";
-import { Status } from "../ui/badge.tsx";
 import { Button } from "../ui/button.tsx";
 import { SelectField, TextField } from "../ui/fields.tsx";
 import { Segmented } from "../ui/tabs.tsx";
-import { CONDITIONS, conditionOf, type Fleet, RESOURCES, toneOf } from "./fleet.ts";
+import { ConditionStatus } from "./condition-status.tsx";
+import { CONDITIONS, conditionOf, type Fleet, RESOURCES } from "./fleet.ts";
 import { GroupSelect } from "./group-select.tsx";
 import { DETAILS } from "./host-details.ts";
 import { type HostFilter, SOURCES, type Source, showsSystem, sortFrom } from "./host-selection.ts";
@@ -16,10 +16,11 @@ import { messages } from "./messages.ts";
 export function HostFilters({ fleet, filter }: { fleet: Fleet; filter: HostFilter }): VNode {
   const t = useMessages(messages);
   const { params, setParams } = useRoute();
-  const { byState, maintained, sources } = useMemo(() => summaryOf(fleet), [fleet]);
-  const { search, states, source, isInMaintenance } = filter;
+  const { byState, sources } = useMemo(() => summaryOf(fleet), [fleet]);
+  const { search, states, source, ids } = filter;
   const toggle = (state: string): void =>
     setParams({
+      maintenance: null,
       state: (states.includes(state) ? states.filter((each) => each !== state) : [...states, state]).join(
         ",",
       ),
@@ -47,22 +48,12 @@ export function HostFilters({ fleet, filter }: { fleet: Fleet; filter: HostFilte
       <div class="ui-row" role="group" aria-label={t.filterByState}>
         {CONDITIONS.filter((state) => byState.has(state) || states.includes(state)).map((state) => (
           <Button key={state} aria-pressed={states.includes(state)} onClick={() => toggle(state)}>
-            <Status
-              tone={toneOf(state)}
-              label={`${t.states[state]} ${(byState.get(state)?.length ?? 0).toLocaleString("en")}`}
-            />
+            <ConditionStatus condition={state} count={byState.get(state)?.length ?? 0} />
           </Button>
         ))}
-        {(maintained > 0 || isInMaintenance) && (
-          <Button
-            aria-pressed={isInMaintenance}
-            onClick={() => setParams({ maintenance: isInMaintenance ? null : "yes" })}
-          >
-            <Status
-              tone="waiting"
-              icon="maintenance"
-              label={`${t.maintenance} ${maintained.toLocaleString("en")}`}
-            />
+        {ids.length > 0 && (
+          <Button icon="close" aria-pressed onClick={() => setParams({ ids: null })}>
+            {t.linked(t.count(ids.length))}
           </Button>
         )}
       </div>
@@ -105,7 +96,6 @@ function summaryOf({ hosts }: Fleet) {
   const mask = hosts.reduce((all, { sourceMask }) => all | sourceMask, 0);
   return {
     byState: Map.groupBy(hosts, conditionOf),
-    maintained: hosts.filter(({ maintenance }) => maintenance !== undefined).length,
     sources: (Object.keys(SOURCES) as Source[]).filter((source) => (mask & (1 << SOURCES[source])) !== 0),
   };
 }

@@ -16,6 +16,7 @@ import { groupRow, type HostListRow, hostColumns } from "./host-columns.tsx";
 import type { FleetDetails } from "./host-details.ts";
 import { HostFilters } from "./host-filters.tsx";
 import {
+  COMPARED_MAX,
   filterFrom,
   grouped,
   listFrom,
@@ -28,9 +29,6 @@ import {
 import { messages } from "./messages.ts";
 import { Scans } from "./scans.tsx";
 import { useFleet, useFleetDetails, useFleetUsage } from "./use-fleet.ts";
-
-/** The charts have this many colours. */
-const COMPARED_MAX = 8;
 
 /** The view at `#/hosts`. The browser has all hosts, so searching and sorting need no request. */
 export function HostList(): VNode {
@@ -102,6 +100,11 @@ export function HostList(): VNode {
               {t.stopComparing}
             </Button>
           </div>
+          {compared.length === COMPARED_MAX && (
+            <p class="muted" role="status">
+              {t.comparedMax(COMPARED_MAX)}
+            </p>
+          )}
           <HostCharts hostIds={compared} />
         </>
       )}
@@ -132,10 +135,10 @@ function HostTable({ hosts, usage, details, compared, filterKey }: HostTableProp
   }, [hosts, usage, details, sortText(sort), groupLabel]);
   const onCompare = (key: string): void => {
     const next = compared.includes(key) ? compared.filter((each) => each !== key) : [...compared, key];
-    setParams({ compare: next.slice(-COMPARED_MAX).join(",") });
+    setParams({ compare: next.join(",") });
   };
   const showAll = (
-    <Button onClick={() => setParams({ q: null, state: null, source: null, maintenance: null })}>
+    <Button onClick={() => setParams({ q: null, state: null, source: null, maintenance: null, ids: null })}>
       {t.showAll}
     </Button>
   );

@@ -48,7 +48,7 @@ export function HostPage({ hostId }: { hostId: string }): VNode {
         parents={[{ label: t.hosts, to: "/hosts" }]}
         badges={
           state && (
-            <Badge tone={toneOf(state)} icon={toneOf(state)}>
+            <Badge tone={toneOf(state)} icon={state === "maintenance" ? state : toneOf(state)}>
               {t.states[state]}
             </Badge>
           )

@@ -30,7 +30,8 @@ export interface HostFilter {
   readonly search: string;
   readonly states: readonly string[];
   readonly source: Source | "";
-  readonly isInMaintenance: boolean;
+  /** If it is not empty, only these hosts match. */
+  readonly ids: readonly string[];
 }
 
 export interface HostGroup {
@@ -39,6 +40,8 @@ export interface HostGroup {
   readonly hosts: readonly FleetHost[];
 }
 
+/** The charts of a comparison have this many colours. */
+export const COMPARED_MAX = 8;
 /** From this share of a resource on, a healthy host is listed before the others. */
 const NEARLY_FULL = 0.9;
 const DESCENDING_FIRST: readonly string[] = [...RESOURCES, "since", "diskIo", "reboots"];
@@ -51,9 +54,12 @@ export function filterFrom(params: URLSearchParams): HostFilter {
   const source = params.get("source") ?? "";
   return {
     search: params.get("q") ?? "",
-    states: listFrom(params.get("state")),
+    states: [
+      ...listFrom(params.get("state")),
+      ...(params.get("maintenance") === "yes" ? ["maintenance"] : []),
+    ],
     source: Object.hasOwn(SOURCES, source) ? (source as Source) : "",
-    isInMaintenance: params.get("maintenance") === "yes",
+    ids: listFrom(params.get("ids")),
   };
 }
 
@@ -79,27 +85,34 @@ export function sortText({ column, isDescending }: TableSort): string {
 
 /** The search term that finds the hosts with a label. */
 export function labelTerm(name: string, value: string): string {
-  return `${name}=${/[\s"]/.test(value) ? JSON.stringify(value) : value}`;
+  return `${name}=${/[\s",，=!{}]/.test(value) ? JSON.stringify(value) : value}`;
 }
 
 /**
- * All terms of a search must match. `name=value` and `name!=value` compare a label, and a value may be in double quotes. Other words
+ * All terms of a search, which spaces or commas separate, must match. `name=value` and `name!=value` compare a label, and a value may be in double quotes. Other words
  * are looked for in the id, the addresses and the values of the labels, ignoring case.
  */
-export function matcherOf({
-  search,
-  states,
-  source,
-  isInMaintenance,
-}: HostFilter): (host: FleetHost) => boolean {
-  const terms = (search.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) ?? []).map(termMatcher);
+export function matcherOf({ search, states, source, ids }: HostFilter): (host: FleetHost) => boolean {
+  const terms = termsOf(search).map(termMatcher);
+  const listed = new Set(ids);
   return (host) =>
-    (states.length === 0 ||
-      states.includes(conditionOf(host)) ||
-      (isTroubled(host) && states.includes(host.state))) &&
+    (states.length === 0 || states.includes(conditionOf(host))) &&
     (source === "" || (host.sourceMask & (1 << SOURCES[source])) !== 0) &&
-    (!isInMaintenance || host.maintenance !== undefined) &&
+    (listed.size === 0 || listed.has(host.key)) &&
     terms.every((matches) => matches(host));
+}
+
+/** Splits a search into terms. It accepts the spaces, commas and braces of a PromQL selector, and a comma within a value. */
+function termsOf(search: string): string[] {
+  const plain = search
+    .replace(/^\s*\{|\}\s*$/g, "")
+    .replace(/("(?:\\.|[^"\\])*")|[,，](?=\s|$|[\w.]+\s*!?=)|，/g, (_, quoted = " ") => quoted)
+    // In `region= role=db`, the first value is empty.
+    .replace(
+      /("(?:\\.|[^"\\])*")|\s*(!?=)=?(?:\s+(?![\w.]+\s*!?=|\s))?/g,
+      (_, quoted, operator) => quoted ?? operator,
+    );
+  return plain.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) ?? [];
 }
 
 function termMatcher(term: string): (host: FleetHost) => boolean {

@@ -20,6 +20,7 @@ const en = {
     identified: "Identified",
     discovered: "Discovered",
     forgotten: "Forgotten",
+    maintenance: "Maintenance",
   },
   resources: {
     cpu: "CPU",
@@ -93,6 +94,9 @@ const en = {
   compare: "Compare",
   compareHost: (key: string): string => `Compare ${key}`,
   comparing: (hosts: string): string => `Comparing ${hosts}`,
+  comparedMax: (count: number): string =>
+    `At most ${count} hosts can be compared. Untick one to add another.`,
+  linked: (hosts: string): string => `Only the ${hosts} of the link`,
   stopComparing: "Stop comparing",
   directions: { receive: "received", transmit: "sent", read: "read", write: "written" },
   explore: "Explore",
@@ -124,7 +128,6 @@ const en = {
   series: "Series",
   lastValue: "Last value",
   noMetrics: "This host has no stored metrics.",
-  maintenance: "Maintenance",
   inMaintenance: (by: string, until: string): string =>
     `In maintenance ${until === "" ? "until it is ended" : `until ${until}`}, started by ${by}`,
   startMaintenance: "Start maintenance",
@@ -169,6 +172,7 @@ export const messages: Catalogue<HostMessages> = {
       identified: "已识别",
       discovered: "已发现",
       forgotten: "已移除",
+      maintenance: "维护中",
     },
     resources: {
       cpu: "CPU",
@@ -240,6 +244,8 @@ export const messages: Catalogue<HostMessages> = {
     addHost: "添加主机",
     compare: "对比",
     compareHost: (key) => `对比 ${key}`,
+    comparedMax: (count) => `最多可对比 ${count} 台主机。请先取消勾选一台。`,
+    linked: (hosts) => `仅显示链接中的 ${hosts}`,
     comparing: (hosts) => `正在对比 ${hosts}`,
     stopComparing: "结束对比",
     directions: { receive: "接收", transmit: "发送", read: "读取", write: "写入" },
@@ -272,7 +278,6 @@ export const messages: Catalogue<HostMessages> = {
     series: "序列数",
     lastValue: "最新值",
     noMetrics: "该主机没有已存储的指标。",
-    maintenance: "维护中",
     inMaintenance: (by, until) =>
       `维护中，由 ${by} 发起，${until === "" ? "需手动结束" : `至 ${until} 结束`}`,
     startMaintenance: "开始维护",

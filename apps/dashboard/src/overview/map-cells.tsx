@@ -1,17 +1,10 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { useWidth } from "../charts/use-width.ts";
-import {
-  conditionOf,
-  currentValue,
-  type FleetHost,
-  type FleetUsage,
-  RESOURCES,
-  toneOf,
-} from "../hosts/fleet.ts";
+import { ConditionStatus } from "../hosts/condition-status.tsx";
+import { conditionOf, currentValue, type FleetHost, type FleetUsage, RESOURCES } from "../hosts/fleet.ts";
 import { pathOf } from "../shell/route.ts";
 import { useRoute } from "../shell/router.ts";
-import { Status } from "../ui/badge.tsx";
 import type { Shading } from "./map-shades.ts";
 import { useWording } from "./use-wording.ts";
 
@@ -103,7 +96,7 @@ export function MapCells({ title, hosts, usage, shading, pitchPx, hintId }: MapC
           }}
         >
           <strong>{host.key}</strong>
-          <Status tone={toneOf(conditionOf(host))} label={hostText.states[conditionOf(host)]} />
+          <ConditionStatus condition={conditionOf(host)} />
           {host.criticalAlerts?.slice(0, 3).map((alert) => (
             <p key={alert}>{alert}</p>
           ))}

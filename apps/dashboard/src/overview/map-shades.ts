@@ -76,12 +76,11 @@ function stateShading({ hostText }: Wording): Shading {
     suspect: { name: "warning", label: states.suspect, mark: "dash" },
     degraded: { name: "warning", label: states.degraded, mark: "dash" },
     healthy: { name: "good", label: states.healthy },
+    maintenance: { name: "step-1", label: states.maintenance },
   };
-  const maintained: Shade = { name: "step-1", label: hostText.maintenance };
   const unknown: Shade = { name: "none", label: states.registered };
   return {
-    shades: [...Object.values(byState), maintained, unknown],
-    shadeOf: (host) =>
-      host.maintenance === undefined ? (byState[conditionOf(host)] ?? unknown) : maintained,
+    shades: [...Object.values(byState), unknown],
+    shadeOf: (host) => byState[conditionOf(host)] ?? unknown,
   };
 }

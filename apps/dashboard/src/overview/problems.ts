@@ -1,6 +1,7 @@
 import { type Alert, type Finding, FindingSeverity, type HostAlarm, type StatusResponse } from "@mon/proto";
 import { type AlertLabels, alertPage, severityOf } from "../alerts/alert-row.ts";
 import {
+  conditionOf,
   type Fleet,
   type FleetHost,
   type FleetUsage,
@@ -131,6 +132,13 @@ function findingProblem({ kind, severity, summary, meaning, remedy }: Finding, {
 
 function hostProblems({ fleet, alarm, usage }: ProblemInputs, { t, hostText, format }: Wording): Problem[] {
   if (fleet === undefined) return [];
+  // The list that a link opens has exactly the hosts that the problem counts.
+  const linkTo = (keys: readonly string[], state: string): Destination => {
+    if (keys.length === 1) return { to: pathOf("hosts", keys[0]!) };
+    const inState = new Set(keysOf(fleet.hosts.filter((host) => conditionOf(host) === state)));
+    const isWhole = inState.size === keys.length && keys.every((key) => inState.has(key));
+    return { to: "/hosts", params: isWhole ? { state } : { ids: keys.join(",") } };
+  };
   const problem = (
     tone: ProblemTone,
     title: string,
@@ -142,7 +150,7 @@ function hostProblems({ fleet, alarm, usage }: ProblemInputs, { t, hostText, for
     tone,
     title,
     detail: [shortList(keys, t), ...more].join(" · "),
-    link: keys.length === 1 ? { to: pathOf("hosts", keys[0]!) } : { to: "/hosts", params: { state } },
+    link: linkTo(keys, state),
   });
   const since = (atMs: number): string => t.since(format.dateTime(atMs));
   const keysOf = (hosts: readonly FleetHost[]): string[] => hosts.map(({ key }) => key);
@@ -153,7 +161,7 @@ function hostProblems({ fleet, alarm, usage }: ProblemInputs, { t, hostText, for
     problem("bad", t.silent(keys.length, common, commonCount), keys, "down", [since(Number(sinceMs))]),
   );
   for (const state of STATES) {
-    const hosts = others.filter((host) => host.state === state);
+    const hosts = others.filter((host) => conditionOf(host) === state);
     if (hosts.length === 0) continue;
     const reasons = [...new Set(hosts.map(({ reason }) => reasonText(hostText, reason)))].filter(Boolean);
     const sinceMs = hosts.reduce((first, host) => Math.min(first, host.sinceMs), Number.POSITIVE_INFINITY);

@@ -1,6 +1,7 @@
 import type { GetTimelineResponse, ListAlertHistoryResponse } from "@mon/proto";
 import { alertPage } from "../alerts/alert-row.ts";
 import { byName, stateOf } from "../hosts/fleet.ts";
+import { COMPARED_MAX } from "../hosts/host-selection.ts";
 import { pathOf } from "../shell/route.ts";
 import { rangeFromInterval } from "../time/time-range.ts";
 import type { Destination } from "../ui/link.tsx";
@@ -83,7 +84,7 @@ export function timelineEvents(
       tone: state === "down" ? "bad" : "warning",
       title: t.hostsWere(keys.length, hostText.states[state]),
       detail: names(keys),
-      link: hostsLink(keys, state, period),
+      link: hostsLink(keys, period),
     };
   });
 
@@ -101,11 +102,14 @@ export function timelineEvents(
   return [...ofAlerts, ...ofHosts, ...ofConfig].sort((a, b) => b.startMs - a.startMs);
 }
 
-function hostsLink(keys: readonly string[], state: string, { startMs, endMs }: Period): Destination {
+function hostsLink(keys: readonly string[], { startMs, endMs }: Period): Destination {
   if (keys.length === 1) return { to: pathOf("hosts", keys[0]!) };
-  if (endMs === undefined) return { to: "/hosts", params: { state } };
+  if (endMs === undefined) return { to: "/hosts", params: { ids: keys.join(",") } };
   const range = rangeFromInterval({ startMs: startMs - MARGIN_MS, endMs: endMs + MARGIN_MS });
-  return { to: "/hosts", params: { compare: keys.slice(0, 8).join(","), ...range } };
+  return {
+    to: "/hosts",
+    params: { ids: keys.join(","), compare: keys.slice(0, COMPARED_MAX).join(","), ...range },
+  };
 }
 
 /** Joins the periods of a kind that began together. The result lasts until the last of them ends. */
