@@ -95,8 +95,8 @@ it("labels, functions and keywords are not taken for metrics", () => {
 });
 
 it("CSV keeps formulas as text, and negative numbers as numbers", () => {
-  expect(csvOf([["=1+1", " @a", 'a,"b"', "x;=1", -1.5, Number.NaN, undefined]])).toBe(
-    `'=1+1,' @a,"a,""b""","x;=1",-1.5,,\r\n`,
+  expect(csvOf([["=1+1", " @a", 'a,"b"', "x;=1", -1.5, Number.NaN, 1 / 0, -1 / 0, undefined]])).toBe(
+    `'=1+1,' @a,"a,""b""","x;=1",-1.5,NaN,+Inf,-Inf,\r\n`,
   );
 });
 

@@ -1,6 +1,6 @@
 import { download } from "../ui/download.ts";
 
-/** A number that is not finite, and an absent value, become an empty cell. */
+/** An absent value becomes an empty cell. A number that is not finite is written as in PromQL. */
 export type CsvCell = string | number | null | undefined;
 
 /** Writes rows as RFC 4180 specifies. A string that a spreadsheet would run as a formula gets a leading apostrophe. */
@@ -9,7 +9,8 @@ export function csvOf(rows: readonly (readonly CsvCell[])[]): string {
 }
 
 function cellText(cell: CsvCell): string {
-  if (typeof cell !== "string") return Number.isFinite(cell) ? String(cell) : "";
+  if (cell === Number.POSITIVE_INFINITY) return "+Inf";
+  if (typeof cell !== "string") return String(cell ?? "").replace("Infinity", "Inf");
   const text = /^(?:\s*[=+\-@]|[\t\r])/.test(cell) ? `'${cell}` : cell;
   // Spreadsheets in some locales split cells at semicolons.
   return /[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;

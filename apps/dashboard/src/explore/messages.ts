@@ -18,6 +18,7 @@ const en = {
   operators: { is: "is", isNot: "is not" },
   searchValues: "Search values",
   noValues: "No such value in this time range",
+  inUse: "in use",
   keepPeaks: "Keep peaks",
   peakResolution: (series: string, step: string): string =>
     `${series} series · the peak or dip of every ${step}`,
@@ -100,6 +101,7 @@ export const messages: Catalogue<typeof en> = {
     operators: { is: "等于", isNot: "不等于" },
     searchValues: "搜索取值",
     noValues: "此时间范围内没有匹配的取值",
+    inUse: "仅计已用部分",
     keepPeaks: "保留峰值",
     peakResolution: (series, step) => `${series} 条序列 · 每 ${step}的峰值或谷值`,
     hosts: "主机",

@@ -1,5 +1,6 @@
 import type { LabelFilter } from "./label-filter.ts";
 import type { CatalogueMetric, MetricType } from "./metric-catalogue.ts";
+import { DIVIDED_METRICS, type DividedMetric } from "./used-part.ts";
 
 /** How the series of a metric are combined. `each` shows them all. */
 export type Combination = "each" | "sum" | "avg" | "max" | "min" | "count" | "p50" | "p95" | "p99" | "mean";
@@ -28,17 +29,29 @@ export interface MetricChoice {
   readonly filters?: readonly LabelFilter[];
 }
 
-export function combinationOf({ type, series }: CatalogueMetric, choice: MetricChoice): Combination {
+export function combinationOf({ name, type, series }: CatalogueMetric, choice: MetricChoice): Combination {
   const isBrokenDown = choice.by.length > 0;
   const chosen = COMBINATIONS[type].find((each) => each === choice.combination);
   if (chosen !== undefined && !(chosen === "each" && isBrokenDown)) return chosen;
   const isFew = (choice.hosts.length || series) <= (SEPARATE_SERIES_MAX[type] ?? 0);
-  return isFew && !isBrokenDown ? "each" : COMBINATIONS[type][0];
+  if (isFew && !isBrokenDown) return "each";
+  // The mean of the CPUs is their utilisation, whatever their number.
+  return DIVIDED_METRICS.has(name) && type === "counter" ? "avg" : COMBINATIONS[type][0];
+}
+
+/** Returns how a metric is divided if the query combines only the parts in use. Choosing the parts, or a breakdown by them, turns that off. */
+export function divisionOf(metric: CatalogueMetric, choice: MetricChoice): DividedMetric | undefined {
+  const division = DIVIDED_METRICS.get(metric.name);
+  const chosen = [...choice.by, ...(choice.filters ?? []).map(({ label }) => label)];
+  const labels = division?.labels.filter((label) => metric.labels.includes(label)) ?? [];
+  if (labels.length === 0 || labels.some((label) => chosen.includes(label))) return undefined;
+  return combinationOf(metric, choice) === "each" ? undefined : { labels, used: division!.used };
 }
 
 /** Writes the PromQL for a metric. @param rateWindow - a PromQL duration */
 export function metricQuery(metric: CatalogueMetric, choice: MetricChoice, rateWindow: string): string {
-  const rate = (name: string): string => `rate(${selectorOf(name, choice)}[${rateWindow}])`;
+  const rate = (name: string, ...more: string[]): string =>
+    `rate(${selectorOf(name, choice, ...more)}[${rateWindow}])`;
   const aggregate = (operator: string, body: string, labels = choice.by): string =>
     labels.length === 0
       ? `${operator}(${body})`
@@ -52,11 +65,17 @@ export function metricQuery(metric: CatalogueMetric, choice: MetricChoice, rateW
   }
   if (metric.type === "summary")
     return ["sum", "count"].map((part) => aggregate("sum", rate(`${metric.family}_${part}`))).join(" / ");
-  const values = metric.type === "counter" ? rate(metric.name) : selectorOf(metric.name, choice);
+  const read = (...more: string[]): string =>
+    metric.type === "counter" ? rate(metric.name, ...more) : selectorOf(metric.name, choice, ...more);
+  const division = divisionOf(metric, choice);
+  const values =
+    division?.used
+      .map((used) => `sum without (${division.labels.join(", ")}) (${read(used)})`)
+      .join(" or ") ?? read();
   return combination === "each" ? values : aggregate(combination, values);
 }
 
-export function selectorOf(name: string, { hosts, filters = [] }: MetricChoice): string {
+export function selectorOf(name: string, { hosts, filters = [] }: MetricChoice, ...more: string[]): string {
   const isPlain = /^[a-zA-Z_:][\w:]*$/.test(name);
   // The `instance` of a scraped host is its id with a port.
   const pattern = `(${hosts.map(literalPattern).join("|")})(:[0-9]+)?`;
@@ -64,6 +83,7 @@ export function selectorOf(name: string, { hosts, filters = [] }: MetricChoice):
     ...(isPlain ? [] : [JSON.stringify(name)]),
     ...(hosts.length === 0 ? [] : [`instance=~${JSON.stringify(pattern)}`]),
     ...[...Map.groupBy(filters, ({ label, isNegated }) => `${isNegated} ${label}`).values()].map(matcherOf),
+    ...more,
   ];
   return `${isPlain ? name : ""}${matchers.length === 0 ? "" : `{${matchers.join(", ")}}`}`;
 }

@@ -6,8 +6,8 @@ import {
   completionStatus,
 } from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap, insertNewlineAndIndent } from "@codemirror/commands";
-import { bracketMatching, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
-import { forEachDiagnostic } from "@codemirror/lint";
+import { bracketMatching, ensureSyntaxTree, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
+import { forEachDiagnostic, setDiagnostics } from "@codemirror/lint";
 import { Compartment, EditorState, type Extension } from "@codemirror/state";
 import { EditorView, keymap, placeholder } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
@@ -38,6 +38,8 @@ export interface PromqlEditor {
   setTexts(texts: EditorTexts): void;
   destroy(): void;
 }
+
+const PARSE_TIMEOUT_MS = 2_000;
 
 /** Custom properties are inherited into the shadow root, so the editor follows the page's theme. */
 const theme = EditorView.theme({
@@ -91,10 +93,11 @@ export function createEditor(host: HTMLElement, deps: EditorDeps): PromqlEditor 
   promql.setLinter({
     promQL: () => (shown) => {
       const doc = maskIntervals(shown.state.doc.toString());
+      if (doc.trim() === "") return [];
       const state = EditorState.create({ doc, extensions: promQLLanguage(LanguageType.PromQL) });
-      return lint(
-        doc === shown.state.doc.toString() ? shown : Object.create(shown, { state: { value: state } }),
-      );
+      // A new state parses for only 20 ms, and the linter would take the end of a partial tree for an error.
+      if (ensureSyntaxTree(state, doc.length, PARSE_TIMEOUT_MS) === null) return [];
+      return lint(Object.create(shown, { state: { value: state.update({}).state } }));
     },
   });
   const run = (view: EditorView): boolean => {
@@ -128,7 +131,9 @@ export function createEditor(host: HTMLElement, deps: EditorDeps): PromqlEditor 
   return {
     setQuery(query) {
       const { doc } = view.state;
-      if (query !== doc.toString()) view.dispatch({ changes: { from: 0, to: doc.length, insert: query } });
+      if (query === doc.toString()) return;
+      // The errors of the old text would stay until the linter runs again.
+      view.dispatch(setDiagnostics(view.state, []), { changes: { from: 0, to: doc.length, insert: query } });
     },
     setTexts({ label, placeholder: hint }) {
       const attributes = EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" });

@@ -8,7 +8,7 @@ import { filtersFrom, filterText } from "./label-filter.ts";
 import { messages } from "./messages.ts";
 import { MetricBrowser } from "./metric-browser.tsx";
 import { MetricControls } from "./metric-controls.tsx";
-import { combinationOf, type MetricChoice, metricQuery } from "./metric-query.ts";
+import { combinationOf, divisionOf, type MetricChoice, metricQuery } from "./metric-query.ts";
 import { QueryField } from "./query-field.tsx";
 import { metricsInQuery } from "./query-outline.ts";
 import { QueryResult } from "./query-result.tsx";
@@ -44,6 +44,7 @@ export function QueryPage(): VNode {
       ? params.get("title") || query
       : [
           t.chartTitle(metric.family, t.combinations[combinationOf(metric, choice)], choice.by),
+          ...(divisionOf(metric, choice) ? [t.inUse] : []),
           ...filters.map(filterText),
         ].join(" · ");
 

@@ -2,6 +2,8 @@ import { Code } from "@connectrpc/connect";
 import type { ComponentChildren, VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { CreateRuleButton } from "../alerts/editor/create-rule-button.tsx";
+import { evaluate, type ResultSeries } from "../api/promql.ts";
+import { useAction } from "../api/use-action.ts";
 import { useInstantPromql, useRangePromql } from "../api/use-promql.ts";
 import { PinButton } from "../boards/pin-button.tsx";
 import { Chart } from "../charts/chart.tsx";
@@ -10,12 +12,13 @@ import { chartData } from "../charts/promql-chart.tsx";
 import { useMessages } from "../i18n/language.ts";
 import { UNITS } from "../i18n/unit.ts";
 import { useFormat } from "../i18n/use-format.ts";
+import { usePageTools } from "../shell/page-context.ts";
 import { useRoute } from "../shell/router.ts";
 import { Button } from "../ui/button.tsx";
 import { Checkbox, TextField } from "../ui/fields.tsx";
-import { Loaded, Notice, PartialResult } from "../ui/states.tsx";
+import { ActionError, Loaded, Notice, PartialResult } from "../ui/states.tsx";
 import { Segmented } from "../ui/tabs.tsx";
-import { csvOf, downloadCsv } from "./csv.ts";
+import { type CsvCell, csvOf, downloadCsv } from "./csv.ts";
 import { messages } from "./messages.ts";
 import { isOrdered, metricsInQuery, unitOfResult } from "./query-outline.ts";
 import { DAY_MS, type Figure, filterSeries, labelNamesOf, resultRows, stepRows } from "./result-rows.ts";
@@ -35,6 +38,7 @@ interface QueryResultProps {
 export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNode {
   const t = useMessages(messages);
   const format = useFormat();
+  const { connection } = usePageTools();
   const { params, setParams } = useRoute();
   const view = params.get("view") === "table" ? "table" : "chart";
   const isCompared = params.get("compare") === "1d";
@@ -63,6 +67,34 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
   const warnings = [...new Set([current, before, atEnd].flatMap((result) => result.data?.warnings ?? []))];
   const error = current.error ?? before.error ?? atEnd.error;
 
+  const tableCells = (): CsvCell[][] => {
+    const names = labelNamesOf(rows);
+    return [
+      [...names, ...figures.map((figure) => t.figures[figure])],
+      ...rows.map((row) => [
+        ...names.map((name) => row.labels[name]),
+        ...figures.map((figure) => row[figure]),
+      ]),
+    ];
+  };
+  // A peak lies anywhere within its step, so the file gets the values at the steps from a query of its own.
+  const chartCells = async (): Promise<CsvCell[][]> => {
+    const { grid } = current.data!;
+    const read = async (offsetMs: number): Promise<ResultSeries[]> => {
+      const steps = { ...grid, startMs: grid.startMs - offsetMs, endMs: grid.endMs - offsetMs };
+      const { series } = await evaluate(connection.transport, query, steps, new AbortController().signal);
+      return filterSeries(series, filter).map((each) => ({
+        ...each,
+        timesMs: each.timesMs.map((atMs) => atMs + offsetMs),
+      }));
+    };
+    return stepRows(grid, await read(0), isCompared ? await read(DAY_MS) : []);
+  };
+  const saving = useAction(async () => {
+    const cells = view === "table" ? tableCells() : await chartCells();
+    downloadCsv(metricsInQuery(query)[0] ?? "query", csvOf(cells));
+  });
+
   if (current.data === undefined && current.error?.code === Code.InvalidArgument) {
     return (
       <Notice tone="bad" title={t.invalidQuery}>
@@ -72,18 +104,6 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
   }
 
   const pinned = { title, query, unit, filter };
-  const download = (): void => {
-    const names = labelNamesOf(rows);
-    const table = [
-      [...names, ...figures.map((figure) => t.figures[figure])],
-      ...rows.map((row) => [
-        ...names.map((name) => row.labels[name]),
-        ...figures.map((figure) => row[figure]),
-      ]),
-    ];
-    const text = csvOf(view === "table" ? table : stepRows(current.data!.grid, range, earlier));
-    downloadCsv(metricsInQuery(query)[0] ?? "query", text);
-  };
   return (
     <>
       {current.data?.series.length === 0 && emptyHint}
@@ -118,12 +138,18 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
           />
           <div class="ui-row">
             <CreateRuleButton query={query} unit={unit} filter={filter} />
-            <Button icon="download" disabled={range.length === 0} onClick={download}>
+            <Button
+              icon="download"
+              disabled={range.length === 0}
+              aria-busy={saving.isRunning}
+              onClick={() => saving.run()}
+            >
               {t.csv}
             </Button>
             <PinButton chart={pinned} disabled={current.data === undefined} />
           </div>
         </div>
+        {saving.error !== undefined && <ActionError error={saving.error} />}
         {view === "chart" ? (
           <Chart
             title={title}

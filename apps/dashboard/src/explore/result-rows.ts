@@ -1,5 +1,5 @@
 import type { ResultSeries } from "../api/promql.ts";
-import { figuresOf, timesOf, valuesOn } from "../charts/chart-data.ts";
+import { figuresOf, timesOf } from "../charts/chart-data.ts";
 import type { Grid } from "../charts/step.ts";
 import type { CsvCell } from "./csv.ts";
 
@@ -71,16 +71,18 @@ export function stepRows(
   series: readonly ResultSeries[],
   earlier: readonly ResultSeries[],
 ): CsvCell[][] {
-  const columns = [...series, ...earlier].map((each) => valuesOn(grid, each));
+  const columns = [...series, ...earlier].map(
+    ({ timesMs, values }) => new Map(timesMs.map((atMs, index) => [atMs, values[index]])),
+  );
   return [
     [
       "time",
       ...series.map(({ labels }) => seriesText(labels)),
       ...earlier.map(({ labels }) => `${seriesText(labels)} offset 1d`),
     ],
-    ...timesOf(grid).map((atMs, step) => [
-      new Date(atMs).toISOString(),
-      ...columns.map((values) => values[step]),
-    ]),
+    // A chart ends with a shorter step up to the present, which a range query does not have.
+    ...timesOf(grid)
+      .filter((atMs) => (atMs - grid.startMs) % grid.stepMs === 0)
+      .map((atMs) => [new Date(atMs).toISOString(), ...columns.map((values) => values.get(atMs))]),
   ];
 }
