@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { namedRange, rangeFromInput, shifted, zoomedOut } from "../src/time/time-range.ts";
+import { namedRange, rangeFromInput, shifted, timestampFromText, zoomedOut } from "../src/time/time-range.ts";
 
 const nowMs = Date.parse("2026-03-29T12:00:00Z");
 
@@ -17,6 +17,15 @@ it.each([
 });
 
 it.each([
+  ["now-1M", "2026-02-28T12:00:00Z"],
+  ["now-1m", "2026-03-29T11:59:00Z"],
+  ["now-1y2M1H", "2025-01-29T11:00:00Z"],
+])("reads %s as %s", (text, expected) => {
+  expect(timestampFromText(text, nowMs, "UTC")).toBe(Date.parse(expected));
+});
+
+it.each([
+  ["now-99999999999y", "now", "from"],
   ["2026-02-30", "now", "from"],
   ["now-99999999w", "now", "from"],
   ["now-1h", "25:00", "to"],

@@ -1,4 +1,4 @@
-import { timestampOf, wallClockAt } from "./zone.ts";
+import { monthsBefore, timestampOf, wallClockAt } from "./zone.ts";
 
 /** A span of time, in milliseconds since the Unix epoch. */
 export interface Interval {
@@ -21,21 +21,29 @@ export type RangeProblem = "from" | "to" | "order";
 export const DEFAULT_RANGE: TimeRange = { from: "now-1h", to: "now" };
 
 const UNITS_MS = { w: 604_800_000, d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 } as const;
-const RELATIVE = /^now(?:\s*-\s*((?:\d+[wdhms])+))?$/i;
+const RELATIVE = /^now(?:\s*-\s*((?:\d+[ywdhms])+))?$/i;
 const TIME_OF_DAY = /^([01]?\d|2[0-3]|24(?=:00$)):([0-5]\d)(?::([0-5]\d))?$/;
 const LOCAL_DATE = /^(\d{4})[-/](\d\d?)[-/](\d\d?)(?:[ T]+(.+))?$/;
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/;
 /** Zooming out stops at about ten years. */
 const SPAN_MS_MAX = 3_650 * UNITS_MS.d;
 
-/** Returns how long before now a relative time is, or null if the time is not relative. */
-export function relativeMs(text: string): number | null {
+/** Splits a relative time into calendar months and the rest. As in Grafana, `M` is a month and `m` a minute. */
+function distanceOf(text: string): { months: number; restMs: number } | null {
   const match = RELATIVE.exec(text);
   if (match === null) return null;
-  let totalMs = 0;
-  for (const [, count, unit] of (match[1] ?? "").toLowerCase().matchAll(/(\d+)(\D)/g))
-    totalMs += Number(count) * UNITS_MS[unit as keyof typeof UNITS_MS];
-  return totalMs;
+  const distance = { months: 0, restMs: 0 };
+  for (const [, count, unit = ""] of (match[1] ?? "").matchAll(/(\d+)(\D)/g)) {
+    if (/[MyY]/.test(unit)) distance.months += Number(count) * (unit === "M" ? 1 : 12);
+    else distance.restMs += Number(count) * UNITS_MS[unit.toLowerCase() as keyof typeof UNITS_MS];
+  }
+  return distance;
+}
+
+/** Returns how long before now a relative time is, with 30 days for a month, or null if the time is not relative. */
+export function relativeMs(text: string): number | null {
+  const distance = distanceOf(text);
+  return distance && 30 * distance.months * UNITS_MS.d + distance.restMs;
 }
 
 /** Returns the timestamp of a time of day, `days` after the day of `dayMs`. */
@@ -67,9 +75,10 @@ function localTimestamp(text: string, zone: string): number {
 
 /** Reads any time except a time of day. Returns null if it is invalid, or not between the years 1970 and 9999. */
 export function timestampFromText(text: string, nowMs: number, zone: string): number | null {
-  const agoMs = relativeMs(text);
+  const ago = distanceOf(text);
+  if ((relativeMs(text) ?? 0) > nowMs) return null;
   let atMs: number;
-  if (agoMs !== null) atMs = nowMs - agoMs;
+  if (ago !== null) atMs = (ago.months === 0 ? nowMs : monthsBefore(nowMs, ago.months, zone)) - ago.restMs;
   else if (/^\d{9,14}$/.test(text)) atMs = Number(text) * (text.length <= 10 ? 1_000 : 1);
   else atMs = RFC_3339.test(text) ? Date.parse(text) : localTimestamp(text, zone);
   return atMs >= 0 && atMs < Date.UTC(9999, 0) ? atMs : null;

@@ -79,3 +79,11 @@ export function offsetName(zone: string, atMs: number): string {
   const hours = Math.floor(Math.abs(minutes) / 60);
   return `UTC${minutes > 0 ? "+" : "−"}${hours}${rest === 0 ? "" : `:${String(rest).padStart(2, "0")}`}`;
 }
+
+/** Moves a time back by calendar months. A day that the month does not have becomes its last. */
+export function monthsBefore(atMs: number, months: number, zone: string): number {
+  const wall = wallClockAt(atMs, zone);
+  const month = wall.month - months;
+  const lastDay = new Date(Date.UTC(wall.year, month, 0)).getUTCDate();
+  return timestampOf({ ...wall, month, day: Math.min(wall.day, lastDay) }, zone);
+}

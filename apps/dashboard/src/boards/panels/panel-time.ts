@@ -1,5 +1,5 @@
 import { type Interval, relativeMs } from "../../time/time-range.ts";
-import { timestampOf, wallClockAt } from "../../time/zone.ts";
+import { monthsBefore, timestampOf, wallClockAt } from "../../time/zone.ts";
 
 const RELATIVE = /^(?:(?:now-)?(\d{1,6})([smhdwMy])|now)(?:\/([hdwMy]))?$/;
 
@@ -47,11 +47,4 @@ function moved(fromMs: number, text: string, edge: 0 | 1, zone: string): number 
     y: { year: year + edge, month: 1, day: 1 },
   }[period];
   return timestampOf({ year, month, day, hour: 0, minute: 0, second: 0, ...boundary }, zone);
-}
-
-function monthsBefore(atMs: number, months: number, zone: string): number {
-  const wall = wallClockAt(atMs, zone);
-  const month = wall.month - months;
-  const lastDay = new Date(Date.UTC(wall.year, month, 0)).getUTCDate();
-  return timestampOf({ ...wall, month, day: Math.min(wall.day, lastDay) }, zone);
 }
