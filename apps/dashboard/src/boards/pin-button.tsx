@@ -62,6 +62,7 @@ function PinDialog({ chart, onPinned, onClose }: PinDialogProps): VNode {
   // The empty string stands for a new board.
   const existing = chosen ?? latest?.name ?? "";
   const name = existing || newName.trim();
+  const isTaken = existing === "" && boards.some((each) => each.name === name);
 
   const append = async (): Promise<void> => {
     const { query, filter = "", unit = "" } = chart;
@@ -71,7 +72,8 @@ function PinDialog({ chart, onPinned, onClose }: PinDialogProps): VNode {
       queries: [{ expr: query, filter }],
       unit: unit === unitOfQuery(query) ? "" : unit,
     });
-    const { board } = await client.getBoard({ name });
+    // A new board is never merged into one that has got its name meanwhile.
+    const board = existing === "" ? undefined : (await client.getBoard({ name })).board;
     if (board === undefined) await client.createBoard({ name, layout: { rows: [{ panels: [panel] }] } });
     else
       await client.updateBoard({
@@ -83,7 +85,9 @@ function PinDialog({ chart, onPinned, onClose }: PinDialogProps): VNode {
   const pin = async (): Promise<void> => {
     // Appending overwrites nothing, so it is repeated once if another user's change came first.
     await append().catch((error: unknown) => {
-      if (![Code.Aborted, Code.AlreadyExists].includes(ConnectError.from(error).code)) throw error;
+      const { code } = ConnectError.from(error);
+      if (existing === "" && code === Code.AlreadyExists) throw new ConnectError(t.nameInUse(name), code);
+      if (code !== Code.Aborted && code !== Code.AlreadyExists) throw error;
       return append();
     });
     toast(t.pinned(name));
@@ -93,7 +97,7 @@ function PinDialog({ chart, onPinned, onClose }: PinDialogProps): VNode {
     <ConfirmDialog
       title={t.pin}
       confirmLabel={t.confirmPin}
-      canConfirm={name !== ""}
+      canConfirm={name !== "" && !isTaken}
       onConfirm={pin}
       onClose={onClose}
     >
@@ -117,6 +121,7 @@ function PinDialog({ chart, onPinned, onClose }: PinDialogProps): VNode {
               <TextField
                 label={t.newBoardName}
                 maxLength={NAME_LENGTH_MAX}
+                error={isTaken ? t.nameInUse(name) : undefined}
                 value={newName}
                 onValue={setNewName}
               />

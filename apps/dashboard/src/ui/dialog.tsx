@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from "preact";
-import { useId } from "preact/hooks";
+import { useId, useState } from "preact/hooks";
 import { useAction } from "../api/use-action.ts";
 import { useMessages } from "../i18n/language.ts";
 import { Button, IconButton } from "./button.tsx";
@@ -24,12 +24,19 @@ export function Dialog({ title, onClose, isWide = false, children }: DialogProps
     event.preventDefault();
     onClose();
   };
+  // Browsers let a page refuse `cancel` only once in a row, and then close the dialog themselves.
+  const takeEscape = (event: KeyboardEvent): void => {
+    if (event.key !== "Escape" || event.isComposing) return;
+    event.stopPropagation();
+    cancel(event);
+  };
   return (
     <dialog
       ref={ref}
       class={isWide ? "ui-dialog is-wide" : "ui-dialog"}
       aria-labelledby={titleId}
       onCancel={cancel}
+      onKeyDown={takeEscape}
     >
       <h2 id={titleId}>{title}</h2>
       <div class="ui-stack">{children}</div>
@@ -46,6 +53,8 @@ interface ConfirmDialogProps extends DialogProps {
   readonly canConfirm?: boolean;
   /** Whether `onClose` is not called after the change, because the caller shows its result. */
   readonly staysOpen?: boolean;
+  /** Whether the user has entered something, so that Escape and the close button ask before they discard it. */
+  readonly hasChanges?: boolean;
   /** Makes the change. The dialog closes when it resolves, and shows the error when it rejects. */
   readonly onConfirm: () => Promise<unknown>;
 }
@@ -57,18 +66,20 @@ export function ConfirmDialog(props: ConfirmDialogProps): VNode {
     isDangerous = false,
     canConfirm = true,
     staysOpen,
+    hasChanges = false,
     onConfirm,
     children,
     ...dialog
   } = props;
   const t = useMessages(messages);
   const { run, isRunning, error } = useAction(onConfirm);
+  const [isAsking, setAsking] = useState(false);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     if (canConfirm && (await run()) && !staysOpen) dialog.onClose();
   };
   return (
-    <Dialog {...dialog}>
+    <Dialog {...dialog} onClose={hasChanges ? () => setAsking(true) : dialog.onClose}>
       <form class="ui-stack" onSubmit={submit}>
         {children}
         {error !== undefined && <ActionError error={error} />}
@@ -84,6 +95,16 @@ export function ConfirmDialog(props: ConfirmDialogProps): VNode {
           </Button>
         </div>
       </form>
+      {isAsking && (
+        <Dialog title={t.discardTitle} onClose={() => setAsking(false)}>
+          <div class="ui-dialog-actions">
+            <Button onClick={() => setAsking(false)}>{t.keepEditing}</Button>
+            <Button variant="danger" onClick={dialog.onClose}>
+              {t.discard}
+            </Button>
+          </div>
+        </Dialog>
+      )}
     </Dialog>
   );
 }

@@ -3,6 +3,9 @@ import type { Catalogue } from "../i18n/language.ts";
 const en = {
   close: "Close",
   cancel: "Cancel",
+  discardTitle: "Discard your changes?",
+  discard: "Discard",
+  keepEditing: "Keep editing",
   copy: "Copy",
   copied: "Copied",
   copyFailed: "The browser does not allow copying. Select the text and copy it by hand.",
@@ -26,6 +29,9 @@ export const messages: Catalogue<typeof en> = {
   zh: {
     close: "关闭",
     cancel: "取消",
+    discardTitle: "放弃所做的修改？",
+    discard: "放弃",
+    keepEditing: "继续编辑",
     copy: "复制",
     copied: "已复制",
     copyFailed: "浏览器不允许自动复制，请选中文本后手动复制。",

@@ -10,7 +10,7 @@ import type { VNode } from "preact";
 import { useMessages } from "../../i18n/language.ts";
 import { Button } from "../../ui/button.tsx";
 import { SelectField, TextField } from "../../ui/fields.tsx";
-import { TITLE_LENGTH_MAX } from "../board.ts";
+import { RELATIVE_TIME_PATTERN, STEP_PATTERN, TITLE_LENGTH_MAX } from "../board.ts";
 import { messages as boardMessages } from "../messages.ts";
 import { ItemList, NumberField, optionsOf } from "./editor-fields.tsx";
 import { messages } from "./messages.ts";
@@ -21,11 +21,16 @@ export interface FieldsProps {
 }
 
 const DECIMALS = Array.from({ length: 21 }, (_, count) => ({ value: `${count}`, label: `${count}` }));
-const TIMING_EXAMPLES = [
-  ["range", "5m, now/d"],
-  ["shift", "1w"],
-  ["stepMin", "1m"],
+const TIMES = [
+  ["range", "5m, now/d", RELATIVE_TIME_PATTERN],
+  ["shift", "1w", RELATIVE_TIME_PATTERN],
+  ["stepMin", "1m", STEP_PATTERN],
 ] as const;
+
+/** Returns the names of a panel's times that the broker would refuse. */
+export function invalidTimes({ timing }: BoardPanel): string[] {
+  return TIMES.flatMap(([name, , pattern]) => (timing?.[name] && !pattern.test(timing[name]) ? name : []));
+}
 
 /** The less common settings of a panel: its own times, how it writes numbers, and what an import has added. */
 export function DisplayFields({ panel, change }: FieldsProps): VNode {
@@ -36,11 +41,13 @@ export function DisplayFields({ panel, change }: FieldsProps): VNode {
   return (
     <>
       <div class="board-fields">
-        {TIMING_EXAMPLES.map(([name, example]) => (
+        {TIMES.map(([name, example]) => (
           <TextField
             key={name}
             label={t[name]}
             placeholder={example}
+            maxLength={TITLE_LENGTH_MAX}
+            error={invalidTimes(panel).includes(name) ? t.invalidTime(example) : undefined}
             value={timing[name] ?? ""}
             onValue={(text) => change({ timing: { ...timing, [name]: text.trim() || undefined } })}
           />

@@ -30,6 +30,7 @@ export function RowsDialog({ layout, onApply, onClose }: LayoutDialogProps): VNo
       title={t.editRows}
       isWide
       confirmLabel={t.apply}
+      hasChanges={rows !== layout.rows}
       onConfirm={async () => onApply({ ...layout, rows })}
       onClose={onClose}
     >
@@ -79,6 +80,7 @@ export function VariablesDialog({ layout, onApply, onClose }: LayoutDialogProps)
       title={t.editVariables}
       isWide
       confirmLabel={t.apply}
+      hasChanges={variables !== layout.variables}
       canConfirm={variables.every(hasValidName)}
       onConfirm={async () => onApply({ ...layout, variables })}
       onClose={onClose}

@@ -15,7 +15,7 @@ import { DESCRIPTION_LENGTH_MAX, TITLE_LENGTH_MAX } from "../board.ts";
 import { messages as boardMessages } from "../messages.ts";
 import { Panel } from "../panels/panel.tsx";
 import type { Bindings } from "../variables/interpolation.ts";
-import { DisplayFields, type FieldsProps } from "./display-fields.tsx";
+import { DisplayFields, type FieldsProps, invalidTimes } from "./display-fields.tsx";
 import { ItemList, NumberField, optionsOf, StringsField } from "./editor-fields.tsx";
 import { messages } from "./messages.ts";
 
@@ -40,7 +40,9 @@ function completed(panel: BoardPanel): BoardPanel | undefined {
     ...(panel.display?.mappings ?? []).flatMap(({ from, to }) => [from, to]),
     ...[...panel.thresholds, ...panel.valueTexts].map(({ value }) => value),
   ];
-  return queries.length > 0 && numbers.every((value) => Number.isFinite(value ?? 0))
+  return queries.length > 0 &&
+    invalidTimes(panel).length === 0 &&
+    numbers.every((value) => Number.isFinite(value ?? 0))
     ? { ...panel, title: panel.title.trim(), queries }
     : undefined;
 }
@@ -48,6 +50,7 @@ function completed(panel: BoardPanel): BoardPanel | undefined {
 /** Edits a panel of the draft, with a preview. */
 export function PanelDialog({ rows, bindings, onApply, onClose, ...initial }: PanelDialogProps): VNode {
   const t = useMessages(messages);
+  const [opened] = useState(initial);
   const [panel, setPanel] = useState(initial.panel);
   const [row, setRow] = useState(initial.row);
   const result = completed(panel);
@@ -63,6 +66,7 @@ export function PanelDialog({ rows, bindings, onApply, onClose, ...initial }: Pa
       title={t.editPanel}
       isWide
       confirmLabel={t.apply}
+      hasChanges={panel !== opened.panel || row !== opened.row}
       canConfirm={result !== undefined}
       onConfirm={async () => onApply(result!, row)}
       onClose={onClose}
