@@ -47,6 +47,8 @@ it("explains why an agent cannot sign in, and ends the sign-in of a revoked toke
   await signIn(page, reader.token, "Signed in as Ann (Reader)");
   await admin.revokeToken({ id: reader.info!.id }, asAdmin);
   await page.getByText("Your sign-in has ended").waitFor();
+  // The broker would count further requests as guesses, and throttle the address.
+  await expect(page.waitForRequest(/Status$/, { timeout: 3_000 })).rejects.toThrow("Timeout");
   await signIn(page, token);
   site.visitor.excuse(/401|403|429/);
 });

@@ -1,4 +1,5 @@
 import type { Catalogue } from "../i18n/language.ts";
+import { chineseRefusal } from "./chinese-refusal.ts";
 
 const en = {
   views: {
@@ -137,7 +138,7 @@ export const messages: Catalogue<typeof en> = {
     signIn: "登录",
     signOut: "退出登录",
     adminNeeded: "此页面需要管理员令牌",
-    tokenReason: (reason) => `Broker 返回：${reason}`,
+    tokenReason: (reason) => chineseRefusal(reason),
     tokenNotKept: "浏览器不允许此页面保存令牌，请允许此页面使用网站数据。",
     tokenHelp:
       "登录对所有标签页有效，直到退出登录或关闭浏览器。管理员可以在“设置”中创建令牌，或运行以下命令：",

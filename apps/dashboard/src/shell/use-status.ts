@@ -42,7 +42,7 @@ export interface StatusView extends Responses {
 
 /** Polls the broker's status. These requests never wait behind refreshes, because their delay would look like an outage. */
 export function useStatus(): StatusView {
-  const { clock } = usePageTools();
+  const { clock, session } = usePageTools();
   const admin = useClient(AdminService);
   const [view, setView] = useState<Responses>({
     status: null,
@@ -69,6 +69,8 @@ export function useStatus(): StatusView {
         if (signal.aborted) return;
         const { code, rawMessage } = ConnectError.from(error);
         const isRefusedByProxy = isProxyRefusal(error);
+        // The broker counts each request with a revoked token as a guess. Signing in reloads the page.
+        if (refusals.has(code) && session.header !== undefined) poller.stop();
         if (isRefusedByProxy) reloadForSignIn(hasReachedBroker);
         setView((before) => ({
           ...before,

@@ -1,14 +1,8 @@
-import {
-  AccessRole,
-  AdminService,
-  type CreateTokenResponse,
-  type ListHostsResponse,
-  QueryService,
-} from "@mon/proto";
+import { AccessRole, AdminService, type CreateTokenResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Query } from "../../api/use-query.ts";
-import { useClient, useRpc } from "../../api/use-rpc.ts";
+import { useClient } from "../../api/use-rpc.ts";
 import { useMessages } from "../../i18n/language.ts";
 import { useFormat } from "../../i18n/use-format.ts";
 import { useCaller } from "../../shell/broker-state.tsx";
@@ -19,6 +13,7 @@ import { ConfirmDialog, Dialog } from "../../ui/dialog.tsx";
 import { SelectField, TextField } from "../../ui/fields.tsx";
 import { Loading, Notice } from "../../ui/states.tsx";
 import { messages } from "./messages.ts";
+import { type Senders, useSenders } from "./use-senders.ts";
 
 const ROLES = [
   AccessRole.AGENT,
@@ -29,8 +24,6 @@ const ROLES = [
 ] as const;
 const DAY_MS = 86_400_000;
 const LIFETIME_DAYS = [1, 7, 30, 90, 365];
-/** A host that has reported within this time counts as sending. */
-const SENDING_MS = 600_000;
 const NAMED_HOSTS_MAX = 8;
 
 interface CreateTokenDialogProps {
@@ -53,9 +46,7 @@ export function CreateTokenDialog({ isForAgent = false, onCreated, onClose }: Cr
   const [hostPattern, setHostPattern] = useState("*");
   const [days, setDays] = useState("0");
   const [secret, setSecret] = useState<string | null>(null);
-  const senders = useRpc(QueryService.method.listHosts, isFirst ? { pageSize: 10_000 } : null, {
-    intervalMs: null,
-  });
+  const senders = useSenders(isFirst);
 
   const create = async (): Promise<void> => {
     const ttlMs = BigInt(Number(days) * DAY_MS);
@@ -138,23 +129,18 @@ export function CreateTokenDialog({ isForAgent = false, onCreated, onClose }: Cr
   );
 }
 
-function CutOffSenders({ query: { data, isLoading } }: { query: Query<ListHostsResponse> }): VNode {
+function CutOffSenders({ query: { data, isLoading } }: { query: Query<Senders> }): VNode {
   const t = useMessages(messages);
-  const { clock } = usePageTools();
-  const ownHostId = useCaller().data?.ownAgentHostId;
   if (isLoading) return <Loading />;
   if (data === undefined) return <Notice tone="warning">{t.sendersUnknown}</Notice>;
-  const sending = data.hosts.filter(
-    ({ hostId, lastSeenMs }) => hostId !== ownHostId && clock.now() - Number(lastSeenMs) < SENDING_MS,
-  );
-  const isLowerBound = data.partial || data.nextPageToken !== "";
+  const { hostIds: sending, isLowerBound } = data;
   if (sending.length === 0)
     return isLowerBound ? (
       <Notice tone="warning">{t.sendersUnknown}</Notice>
     ) : (
       <Notice tone="good">{t.noSenders}</Notice>
     );
-  const names = sending.slice(0, NAMED_HOSTS_MAX).map(({ hostId }) => hostId);
+  const names = sending.slice(0, NAMED_HOSTS_MAX);
   if (sending.length > names.length) names.push("…");
   return (
     <Notice tone="warning" title={t.cutOff(sending.length, isLowerBound)}>
