@@ -1,7 +1,8 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PeerHealth, ScalingPause } from "@mon/proto";
+import { createClient } from "@connectrpc/connect";
+import { BoardService, PeerHealth, ScalingPause } from "@mon/proto";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
@@ -111,6 +112,31 @@ describe("a cluster of three brokers", () => {
       expect(named.sort()).toEqual(holders);
       expect(await page.locator(".needle").count()).toBe(1);
     }
+  });
+
+  it("does not overwrite a board that another user has saved through another broker", async () => {
+    const boards = createClient(BoardService, brokers[0]!.transport);
+    const charts = ["One", "Two", "Three"].map((title) => ({ title, query: "vector(1)" }));
+    await boards.createBoard({ name: "Shared", charts });
+    const titles = async () =>
+      (await boards.getBoard({ name: "Shared" })).board!.charts.map(({ title }) => title);
+    const press = async (page: Page, ...names: string[]): Promise<void> => {
+      for (const name of names) await page.getByRole("button", { name, exact: true }).last().click();
+    };
+    const first = await site.visitor.open(brokers[1]!.httpUrl, "#/boards/Shared");
+    const second = await site.visitor.open(brokers[2]!.httpUrl, "#/boards/Shared");
+    await press(first, "Edit", "Remove");
+    await press(second, "Edit", "Move up", "Save");
+    await press(first, "Save", "Save board");
+    await first.getByText("Board saved").waitFor();
+    await press(second, "Save board");
+    await second.getByText("Another user has changed this board").waitFor();
+    site.visitor.excuse(/409/);
+    expect(await titles()).toEqual(["One", "Two"]);
+    await second.getByRole("dialog").getByRole("checkbox").uncheck();
+    await second.getByRole("dialog").locator("[type=submit]").click();
+    await second.getByText("Board saved").waitFor();
+    expect(await titles()).toEqual(["One", "Three", "Two"]);
   });
 
   it("explains each decision about the number of brokers", async () => {

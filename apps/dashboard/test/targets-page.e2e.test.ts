@@ -1,4 +1,14 @@
+import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { expect, it } from "vitest";
+import { appCommand } from "../../../tools/harness/app-command.ts";
+import { Program } from "../../../tools/harness/program.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
+import { messages } from "../src/targets/messages.ts";
 import { accessibilityProblems, overflowPx, screenshot } from "./support/inspection.ts";
 import { setUpSite } from "./support/site.ts";
 
@@ -52,4 +62,42 @@ it("leads from a failing source to each target's state, error and labels", async
   await expect.poll(() => rows.count()).toBe(1);
   await page.setViewportSize({ width: 375, height: 700 });
   await expect.poll(() => overflowPx(page)).toBe(0);
+});
+
+it("shows the targets of a real agent in both languages", { timeout: 120_000 }, async () => {
+  await using exporter = createServer(({ url }, response) =>
+    url === "/metrics" ? response.end("orders 1\n") : response.writeHead(503).end(),
+  );
+  await once(exporter.listen(0, "127.0.0.1"), "listening");
+  const targets = [`127.0.0.1:${(exporter.address() as AddressInfo).port}`];
+  const static_configs = [
+    { targets, labels: { instance: "good" } },
+    { targets, labels: { instance: "bad", __metrics_path__: "/broken" } },
+  ];
+  await using temp = await TempDirectory.create();
+  const config = {
+    global: { scrape_interval: "1s" },
+    scrape_configs: [{ job_name: "shop", static_configs }],
+  };
+  await writeFile(join(temp.path, "prometheus.yml"), JSON.stringify(config));
+  const { args, env } = appCommand("agent");
+  const broker = `--broker=http://127.0.0.1:${site.broker.grpcPort}`;
+  const { program } = await Program.start(
+    process.execPath,
+    [...args, broker, "--host-id=scraper", "--prometheus-config=prometheus.yml"],
+    { cwd: temp.path, env: { ...env, HOME: temp.path }, until: /started/ },
+  );
+  await using _agent = program;
+  for (const [locale, t] of Object.entries(messages)) {
+    const page = await site.open("#/targets", { locale });
+    const rows = page.getByRole("table", { name: "shop" }).locator("tbody tr");
+    await expect
+      .poll(() => rows.allTextContents(), waiting)
+      .toEqual([
+        expect.stringMatching(new RegExp(`^${t.states.down}.*/broken.*503.*scraper`)),
+        expect.stringMatching(new RegExp(`^${t.states.up}.*/metrics.*scraper`)),
+      ]);
+    await page.getByPlaceholder(t.search).fill("instance=good");
+    await expect.poll(() => rows.count()).toBe(1);
+  }
 });
