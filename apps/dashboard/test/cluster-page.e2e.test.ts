@@ -114,6 +114,15 @@ describe("a cluster of three brokers", () => {
     }
   });
 
+  it("shows the load while the query of its growth has no response", async () => {
+    const page = await site.visitor.open(brokers[0]!.httpUrl, "#/hosts");
+    await page.route(/Evaluate$/, async (route) => {
+      if (!route.request().postData()?.includes("offset 1d")) await route.continue();
+    });
+    await page.getByRole("link", { name: "Cluster" }).click();
+    await page.getByRole("table", { name: "Load" }).getByText("n3").waitFor();
+  });
+
   it("does not overwrite a board that another user has saved through another broker", async () => {
     const boards = createClient(BoardService, brokers[0]!.transport);
     const charts = ["One", "Two", "Three"].map((title) => ({ title, query: "vector(1)" }));
@@ -186,6 +195,8 @@ describe("a cluster of three brokers", () => {
     await member(page, "n3").waitFor();
     await brokers[2]!.kill();
     await member(page, "n3").getByText("silent for").waitFor();
+    const chinese = await site.visitor.open(brokers[0]!.httpUrl, "#/cluster", { locale: "zh-CN" });
+    await chinese.getByText(/Broker n3 已宕机.*请将其启动/).waitFor();
   });
 });
 

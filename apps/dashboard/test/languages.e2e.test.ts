@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { createClient } from "@connectrpc/connect";
-import { BoardService, HostState } from "@mon/proto";
+import { BoardService } from "@mon/proto";
 import type { Page } from "playwright-core";
-import { beforeAll, describe, expect, it, vi } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { messages as editorMessages } from "../src/boards/editor/messages.ts";
 import { messages as boardMessages } from "../src/boards/messages.ts";
@@ -29,13 +29,11 @@ beforeAll(async () => {
     text: JSON.stringify({ groups: [{ name: "a", rules }] }),
   });
   await site.broker.hosts.updateHost({ key: "db-eu-01", maintenance: { reason: "new disk" } });
-  const countHealthy = async (): Promise<number> => {
-    await site.fleet.report();
-    return (await site.broker.hosts.findHosts({ states: [HostState.HEALTHY] })).hosts.length;
-  };
-  await vi.waitFor(async () => expect(await countHealthy()).toBe(12), waiting);
   const charts = [{ title: "Load", query: "node_load1" }];
   await createClient(BoardService, site.broker.transport).createBoard({ name: "Shop", charts });
+  // The hosts become healthy, and stay so, only while they report regularly.
+  const reporting = setInterval(() => site.fleet.report().catch(() => {}), 1_000);
+  return () => clearInterval(reporting);
 });
 
 describe.each([
@@ -136,6 +134,19 @@ describe.each([
     await page.getByLabel(boards.newBoardName).fill("Shop");
     await page.getByText(boards.nameInUse("Shop")).waitFor();
     expect(await button(page, boards.confirmPin).isDisabled()).toBe(true);
+  });
+
+  it("explains a finding", async () => {
+    const report = { hostId: "web-eu-01", timestampMs: 1n, samples: [{ name: "old", value: 1 }] };
+    await site.broker.monitor.push({ reports: [report] });
+    const page = await open("#/");
+    const text =
+      language === "en"
+        ? /Samples from web-eu-01.* were rejected/
+        : /来自 web-eu-01.*的样本被拒绝（\p{sc=Han}+）。.*请检查发送端时钟/u;
+    await expect
+      .poll(() => page.locator(".overview-problems").allTextContents(), waiting)
+      .toContainEqual(expect.stringMatching(text));
   });
 
   it("does not count the broker among the senders that the first token cuts off", async () => {

@@ -4,7 +4,7 @@ import { useMessages } from "../i18n/language.ts";
 import { Notice } from "../ui/states.tsx";
 import { messages } from "./messages.ts";
 
-/** A finding of the broker. Brokers write English, so other languages have a title for each kind, above the broker's text. */
+/** A finding of the broker. Languages other than English have a title for each kind, above the translated texts. */
 export function FindingNotice({
   finding,
   isWarning = false,
@@ -12,13 +12,15 @@ export function FindingNotice({
   finding: Finding;
   isWarning?: boolean;
 }): VNode {
-  const { kind, severity, summary, meaning, remedy } = finding;
-  const title = useMessages(messages).findingTitles[kind];
+  const t = useMessages(messages);
+  const { kind, severity } = finding;
+  const { summary, meaning, remedy } = t.findingTexts(finding);
+  const title = t.findingTitles[kind];
   const isMild = severity !== FindingSeverity.WARNING && !isWarning;
   const tone = severity === FindingSeverity.CRITICAL ? "bad" : isMild ? "neutral" : "warning";
   return (
     <Notice tone={tone} title={title ?? summary}>
-      <span lang="en">{[title && summary, meaning, remedy].filter(Boolean).join("; ")}</span>
+      {[title && summary, meaning, remedy].filter(Boolean).join(t.semicolon)}
     </Notice>
   );
 }

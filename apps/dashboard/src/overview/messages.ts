@@ -1,4 +1,6 @@
+import type { Finding } from "@mon/proto";
 import type { Catalogue } from "../i18n/language.ts";
+import { chineseFinding, type FindingTexts } from "./chinese-finding.ts";
 
 const n = (count: number): string => count.toLocaleString("en");
 const counted = (count: number, noun: string): string => `${n(count)} ${noun}${count === 1 ? "" : "s"}`;
@@ -60,6 +62,9 @@ const en = {
     `Reports that wait for the store take ${share} of their memory limit.`,
   /** The broker describes its findings in English. Other languages add a title by the kind of finding. */
   findingTitles: {} as Readonly<Record<string, string>>,
+  findingTexts: (finding: Finding): FindingTexts => finding,
+  sentences: (texts: readonly string[]): string => texts.map((text) => `${text}.`).join(" "),
+  semicolon: "; ",
   map: "Host map",
   colourBy: "Colour by",
   otherGroups: (count: number): string => `${counted(count, "other value")}`,
@@ -134,6 +139,9 @@ export const messages: Catalogue<OverviewMessages> = {
     moreAlerts: (count) => `另有 ${n(count)} 条告警触发中`,
     storeBehind: "存储写入滞后",
     storeBehindDetail: (share) => `等待写入的数据已占用内存上限的 ${share}。`,
+    findingTexts: chineseFinding,
+    sentences: (texts) => texts.map((text) => `${text}。`).join(""),
+    semicolon: "；",
     findingTitles: {
       reports_refused: "上报被拒绝",
       store_unavailable: "存储不可用",

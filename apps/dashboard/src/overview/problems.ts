@@ -107,11 +107,13 @@ export function shortList(names: readonly string[], t: OverviewMessages): string
   return t.list(names.slice(0, NAMES_MAX), names.length - NAMES_MAX);
 }
 
-function findingProblem({ kind, severity, summary, meaning, remedy }: Finding, { t }: Wording): Problem {
+function findingProblem(finding: Finding, { t }: Wording): Problem {
+  const { kind, severity } = finding;
+  const { summary, meaning, remedy } = t.findingTexts(finding);
   const [, area = "broker", to = "/cluster"] = PLACES.find(([kinds]) => kinds.test(kind)) ?? [];
   const translated = t.findingTitles[kind];
   // The link takes the place of a command line.
-  const advice = remedy.split(/; |, (?:then|or) /).filter((part) => !part.includes("monctl"));
+  const advice = remedy.split(/; |；|, (?:then|or) /).filter((part) => !part.includes("monctl"));
   const text = capitalised(summary.replace("monctl config", "a configuration change"));
   return {
     area,
@@ -122,9 +124,11 @@ function findingProblem({ kind, severity, summary, meaning, remedy }: Finding, {
           ? "waiting"
           : "warning",
     title: translated ?? text,
-    detail: [translated && text, meaning, advice.join("; ").replaceAll("`", "")]
-      .flatMap((part) => (part ? `${capitalised(part)}.` : []))
-      .join(" "),
+    detail: t.sentences(
+      [translated && text, meaning, advice.join(t.semicolon).replaceAll("`", "")].flatMap((part) =>
+        part ? capitalised(part) : [],
+      ),
+    ),
     link: { to },
     mayForceDown: kind === "hosts_unheard",
   };
@@ -233,5 +237,5 @@ function intakeProblems({ status }: ProblemInputs, { t, format }: Wording): Prob
 
 function capitalised(text: string): string {
   // A text may begin with the name of a host or a key, which stays as it is.
-  return /^[a-z]+\b(?![-.\w])/.test(text) ? text[0]!.toUpperCase() + text.slice(1) : text;
+  return /^[a-z]+\b(?![-.\w]| ?\p{Script=Han})/u.test(text) ? text[0]!.toUpperCase() + text.slice(1) : text;
 }

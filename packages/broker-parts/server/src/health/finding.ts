@@ -71,7 +71,10 @@ export const findingKinds = [
 /** See {@link findingKinds}. */
 export type FindingKind = (typeof findingKinds)[number];
 
-/** Something about a broker or its cluster that an operator should know of. All texts begin in lower case and end without a full stop. */
+/**
+ * Something about a broker or its cluster that an operator should know of. All texts begin in lower case and end without a full stop.
+ * The console translates them with its `finding-phrases.ts`.
+ */
 export interface Finding {
   readonly kind: FindingKind;
   readonly severity: Severity;
@@ -83,6 +86,8 @@ export interface Finding {
   readonly remedy: string;
   /** The ids of the brokers that it is about; empty if it is about the broker that reports it. */
   readonly brokerIds: readonly string[];
+  /** The cause of the rejections that it is about. */
+  readonly rejectionCause?: string;
 }
 
 /** Whether a finding is about monitored hosts, and not about the broker and its cluster. */

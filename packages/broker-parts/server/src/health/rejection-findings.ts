@@ -76,6 +76,7 @@ function findingOf(
       count === 1 ? `1 ${noun} ${when} (${example})` : `${count} ${noun}s ${when} (the last: ${example})`,
     ),
     remedy: `${remedy}; monctl rejections has the details`,
+    rejectionCause: cause,
     brokerIds: [],
   };
 }

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/finding.proto.
  */
 export const file_mon_v1_finding: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvZmluZGluZy5wcm90bxIGbW9uLnYxIogBCgdGaW5kaW5nEgwKBGtpbmQYASABKAkSKQoIc2V2ZXJpdHkYAiABKA4yFy5tb24udjEuRmluZGluZ1NldmVyaXR5Eg8KB3N1bW1hcnkYAyABKAkSDwoHbWVhbmluZxgEIAEoCRIOCgZyZW1lZHkYBSABKAkSEgoKYnJva2VyX2lkcxgGIAMoCSqNAQoPRmluZGluZ1NldmVyaXR5EiAKHEZJTkRJTkdfU0VWRVJJVFlfVU5TUEVDSUZJRUQQABIbChdGSU5ESU5HX1NFVkVSSVRZX05PVElDRRABEhwKGEZJTkRJTkdfU0VWRVJJVFlfV0FSTklORxACEh0KGUZJTkRJTkdfU0VWRVJJVFlfQ1JJVElDQUwQA2IGcHJvdG8z");
+  fileDesc("ChRtb24vdjEvZmluZGluZy5wcm90bxIGbW9uLnYxIqEBCgdGaW5kaW5nEgwKBGtpbmQYASABKAkSKQoIc2V2ZXJpdHkYAiABKA4yFy5tb24udjEuRmluZGluZ1NldmVyaXR5Eg8KB3N1bW1hcnkYAyABKAkSDwoHbWVhbmluZxgEIAEoCRIOCgZyZW1lZHkYBSABKAkSEgoKYnJva2VyX2lkcxgGIAMoCRIXCg9yZWplY3Rpb25fY2F1c2UYByABKAkqjQEKD0ZpbmRpbmdTZXZlcml0eRIgChxGSU5ESU5HX1NFVkVSSVRZX1VOU1BFQ0lGSUVEEAASGwoXRklORElOR19TRVZFUklUWV9OT1RJQ0UQARIcChhGSU5ESU5HX1NFVkVSSVRZX1dBUk5JTkcQAhIdChlGSU5ESU5HX1NFVkVSSVRZX0NSSVRJQ0FMEANiBnByb3RvMw");
 
 /**
  * A problem of a broker or its cluster that an operator should know. Its texts are for display: they start in lower case and have
@@ -60,6 +60,13 @@ export type Finding = Message<"mon.v1.Finding"> & {
    * @generated from field: repeated string broker_ids = 6;
    */
   brokerIds: string[];
+
+  /**
+   * For a finding about refused writes, or rejected or marked samples, the `cause` of their `RejectionGroup`; empty otherwise.
+   *
+   * @generated from field: string rejection_cause = 7;
+   */
+  rejectionCause: string;
 };
 
 /**
