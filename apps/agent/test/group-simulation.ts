@@ -27,7 +27,7 @@ export class GroupSimulation {
   readonly brokers: GroupTable[] = [];
   /** The brokers that reach no other broker. */
   readonly isolated: Set<number> = new Set();
-  /** The brokers that drop `reach` from heartbeats, as those of 0.4.0 do. */
+  /** The brokers whose agents send no `reach` in their heartbeats, as those of 0.4.0. */
   readonly older: Set<number> = new Set();
   readonly writes: Write[] = [];
   /** The host of each trial. */
@@ -68,9 +68,7 @@ export class GroupSimulation {
     const peers = this.brokers.filter(
       (_, i) => i !== index && !this.isolated.has(i) && !this.isolated.has(index),
     );
-    const records = peers
-      .flatMap((peer) => peer.newerThan(table.summary()))
-      .map((record) => ({ ...record, heartbeat: this.asKnownTo(index, record.heartbeat!) }));
+    const records = peers.flatMap((peer) => peer.newerThan(table.summary()));
     this.clock.setTimeout(() => table.merge(records, requestedMs), 100);
     this.clock.setTimeout(() => this.#tick(index), 1_000);
   }

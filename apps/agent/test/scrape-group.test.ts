@@ -241,7 +241,7 @@ it("does not move a target that another agent reaches just after it has restarte
   ).toEqual([]);
 });
 
-it("moves targets past a broker of 0.4.0 and its agent, and returns them when no agent follows the move", async () => {
+it("moves targets past an agent of 0.4.0, and returns them when no agent follows the move", async () => {
   const { simulation, clock, agents, shares } = await setUp();
   const before = await shares();
   simulation.older.add(1);

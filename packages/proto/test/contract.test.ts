@@ -229,8 +229,8 @@ describe("services", () => {
       "mon.v1.HostPeerService/AskForHost unary",
       "mon.v1.HostPeerService/AskForSigns unary",
       "mon.v1.HostPeerService/CallDown unary",
-      "mon.v1.HostPeerService/ListOwnRejections unary",
       "mon.v1.HostPeerService/GetSenderViews unary",
+      "mon.v1.HostPeerService/ListOwnRejections unary",
       "mon.v1.HostPeerService/LookAtHost unary",
       "mon.v1.HostPeerService/TellOfHosts unary",
       "mon.v1.HostService/CancelScan unary",
@@ -305,6 +305,7 @@ describe("services", () => {
       "mon.v1.UsagePeerService/ListLimitedHosts unary",
       "mon.v1.UsagePeerService/ListUsage server_streaming",
       "mon.v1.UsageService/GetUsage unary",
+      "opentelemetry.proto.collector.metrics.v1.MetricsService/Export unary",
     ]);
   });
 });

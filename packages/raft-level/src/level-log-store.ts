@@ -1,6 +1,7 @@
 import { type Entry, RaftError } from "@mon/raft";
-import { entrySize, type LogIndex, MAX_INDEX } from "@mon/raft/internal";
+import { type LogIndex, MAX_INDEX } from "@mon/raft/internal";
 import type { HardState, LogBatch, LogPosition, LogState, LogStore } from "@mon/raft/storage";
+import { entrySize } from "@mon/raft/storage";
 import type { Database } from "./database.ts";
 import { encodeEntries } from "./entry-record.ts";
 import { corrupt, invariant, stopped } from "./failure.ts";

@@ -6,6 +6,6 @@
 
 export type { ConfChangeStep } from "./conf-change.ts";
 export { emptyConfState, isJoint, isMember, isVoter, sameConf } from "./conf-state.ts";
-export { type EntryType, entrySize, type LogIndex, MAX_INDEX, origin } from "./entry.ts";
+export { type EntryType, type LogIndex, MAX_INDEX, origin } from "./entry.ts";
 export { LogImage } from "./memory/log-image.ts";
 export { SimProcess, VirtualLoop } from "./testing/virtual-loop.ts";

@@ -5,6 +5,7 @@
  */
 
 export type { LogPosition } from "./entry.ts";
+export { entrySize } from "./entry.ts";
 export type { HardState } from "./hard-state.ts";
 export type { LogBatch, LogState, LogStore, TermRun } from "./log-store.ts";
 export type { SnapshotMeta } from "./snapshot.ts";
