@@ -95,18 +95,24 @@ describe.each([
 
   it("does not mark its own query as invalid", async () => {
     const page = await open("#/explore");
-    await page.clock.install();
     await page.getByRole("textbox", { name: exploreMessages[language].query }).waitFor();
-    // The linter checks the empty editor after a delay.
-    await page.clock.runFor(2_000);
     await page.evaluate(() => {
+      // The parser stops after 20 ms, as it does on a busy machine.
+      const { now } = Date;
+      let lagMs = 0;
+      Date.now = () => {
+        lagMs += 2;
+        return now() + lagMs;
+      };
+      addEventListener("keydown", () => Object.assign(Date, { now: () => now() + lagMs }), true);
       location.hash = "#/explore?metric=node_cpu_seconds_total&by=region";
     });
     await page.locator(".cm-content").getByText("node_cpu_seconds_total").waitFor();
-    expect(await page.locator(".explore-editor").getAttribute("data-invalid")).not.toBe("true");
+    const error = page.locator(".explore-query .ui-field-error");
+    await expect(error.waitFor({ timeout: 2_000 })).rejects.toThrow("Timeout");
     await page.getByRole("textbox", { name: exploreMessages[language].query }).press("End");
     await page.keyboard.type(" + )");
-    await page.locator(".explore-query .ui-field-error").waitFor();
+    await error.waitFor();
   });
 
   it("checks a panel's times, and asks before Escape discards its text", async () => {

@@ -67,9 +67,6 @@ describe("monctl usage", { timeout: 60_000 }, () => {
       report(minutes, "renews", minutes < 0 ? ["a"] : ["b"]),
     ]);
     await broker.monitor.push({ reports });
-    // This moves the samples to a segment, which lists its series by the hour.
-    await broker.stop();
-    broker = await broker.restart();
     const [since, until] = [-12, 12].map((minutes) => new Date(changeMs + minutes * 60_000).toISOString());
     const args = ["work_items", "--by", "job", "--since", since!, "--until", until!, "--json"];
     const grown = async () =>
