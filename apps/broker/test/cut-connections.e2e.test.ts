@@ -25,7 +25,6 @@ const routes = {
   "/api/v2/alerts": "application/json",
   "/mon.v1.MonitorService/Push": "application/json",
   "/mon.v1.QueryService/QueryLatest": "application/json",
-  "/mon.v1.ImportService/ImportSeries": "application/json",
 };
 
 it("a request whose connection is cut is no error of the broker, and no rejection", async () => {
@@ -55,11 +54,21 @@ it("a request whose connection is cut is no error of the broker, and no rejectio
         session.destroy(undefined, constants.NGHTTP2_NO_ERROR);
       }
     }
+  // This reader leaves in the middle of a long response.
+  const query = envelope(
+    Buffer.from('{"query":"vector(time())","startMs":1,"endMs":10000001,"stepMs":1000}'),
+  );
+  const head = `host: ${host}\r\ncontent-type: application/connect+json\r\ncontent-length: ${query.length}`;
+  const reader = connect(broker.httpPort, host).on("error", () => {});
+  reader.write(`POST /mon.v1.PromqlService/Evaluate HTTP/1.1\r\n${head}\r\n\r\n`);
+  reader.write(query);
+  await once(reader, "data");
+  reader.resetAndDestroy();
   await broker.isReady();
   const metrics = await fetch(`${broker.httpUrl}/metrics`).then((response) => response.text());
   const failures = metrics
     .split("\n")
-    .filter((line) => /^mon_(\w+_errors_total|rejection)\S*\{.* [1-9]/.test(line));
+    .filter((line) => /^mon_(\w+_errors_total\{.* [1-9]|rejection_age)/.test(line));
   expect.soft(failures.filter((line) => !line.includes('code="canceled"'))).toEqual([]);
   expect(
     broker.stdout

@@ -60,6 +60,7 @@ async function expectHold(
   expect(new Set(own.map(({ status, labels }) => `${status} ${labels.alertname}`))).toEqual(
     new Set(["firing Present"]),
   );
+  expect(inbox.messages.flat().map(({ labels }) => labels.alertname)).not.toContain("MonRuleFailing");
 }
 
 it("MonRuleFailing fires for a rule that fails, and ends when it is corrected", async () => {

@@ -133,7 +133,7 @@ async function* reportingErrors(
   try {
     yield* pieces;
   } catch (error) {
-    if (error instanceof ConnectError) report(error);
+    if (error instanceof ConnectError && error.code !== Code.Canceled) report(error);
     throw error;
   }
 }

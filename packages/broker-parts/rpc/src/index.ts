@@ -20,7 +20,7 @@ export { codeName } from "./code-name.ts";
 export { ConcurrencyLimiter } from "./concurrency-limiter.ts";
 export { answerByConnect } from "./connect-call.ts";
 export { type Connection, connectionKey } from "./connection.ts";
-export { connectionCut } from "./cut-connection.ts";
+export { connectionCut, isCutError } from "./cut-connection.ts";
 export type { BrokerIdentity } from "./identity.ts";
 export { listen } from "./listen.ts";
 export { longAnswers } from "./long-answers.ts";

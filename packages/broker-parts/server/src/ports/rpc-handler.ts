@@ -19,6 +19,7 @@ import {
   connectionCut,
   connectionKey,
   decodedMessages,
+  isCutError,
   type JsonDecoder,
   longAnswers,
   MessageProgress,
@@ -255,9 +256,12 @@ function handlersByPath(
           // itself have revoked the caller's access, as a restore of tokens can.
           const isOutcome = request.method.methodKind === "client_streaming";
           const allowed = isOutcome ? response.message : whileAllowed(connection.caller, response.message);
-          return { ...response, message: maskingErrors(options, request.method.name, allowed) };
+          return {
+            ...response,
+            message: maskingErrors(options, request.method.name, allowed, request.signal),
+          };
         } catch (error) {
-          throw maskedError(options, request.method.name, error);
+          throw maskedError(options, request.method.name, error, request.signal);
         }
       },
     ],
@@ -325,17 +329,31 @@ async function* maskingErrors<T>(
   options: RpcOptions,
   method: string,
   messages: AsyncIterable<T>,
+  signal: AbortSignal,
 ): AsyncGenerator<T> {
+  let isSending = false;
   try {
-    yield* messages;
+    for await (const message of messages) {
+      isSending = true;
+      yield message;
+      isSending = false;
+    }
   } catch (error) {
-    throw maskedError(options, method, error);
+    // Connect throws the error of a failed write into the generator.
+    throw isSending && isCutError(error) ? connectionCut() : maskedError(options, method, error, signal);
   }
 }
 
 /** Logs an unexpected error, and hides it from the caller. */
-function maskedError({ logger }: RpcOptions, method: string, error: unknown): ConnectError {
+function maskedError(
+  { logger }: RpcOptions,
+  method: string,
+  error: unknown,
+  signal?: AbortSignal,
+): ConnectError {
   if (error instanceof ConnectError) return error;
+  if (signal?.aborted === true && error instanceof Error && error.name === "AbortError")
+    return connectionCut();
   if (error instanceof Error && "code" in error && error.code === "ERR_STREAM_DESTROYED")
     return connectionCut();
   logger.error({ method, err: error }, "a call failed unexpectedly");
