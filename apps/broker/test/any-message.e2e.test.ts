@@ -23,12 +23,13 @@ const workMsMax = 1_000;
 
 const batches: readonly DescMessage[] = [mon.ReportRequestSchema, mon.PushRequestSchema];
 
-/** Every method of the contract, so that new ones are called, too. */
+/** Every method of mon's contract, so that new ones are called, too. OTLP has limits of its own. */
 const methods: readonly DescMethod[] = [mon, internal, grpc]
   .flatMap((module): unknown[] => Object.values(module))
   .filter(
     (value): value is DescService => (value as { readonly kind?: string } | undefined)?.kind === "service",
   )
+  .filter(({ typeName }) => !typeName.startsWith("opentelemetry."))
   .flatMap((service) => service.methods);
 
 /** A way to call one method. */
