@@ -8,6 +8,8 @@ export const alertSeries = {
   state: "ALERTS",
   /** As in Prometheus, the value is the time when the alert became active, in seconds since the Unix epoch. */
   active: "ALERTS_FOR_STATE",
+  /** If the alert was pending before it fired: the time when it began to fire, in Unix seconds. */
+  fired: "mon_alert_fired_seconds",
   /** While only `keep_firing_for` keeps the alert firing: the time when its condition stopped holding, in Unix seconds. */
   kept: "mon_alert_kept_since_seconds",
   /**
@@ -22,7 +24,7 @@ export const alertSeriesNames: ReadonlySet<string> = new Set(Object.values(alert
 
 /** Returns the samples that persist an alert's state, so that another process can restore it. */
 export function samplesOfAlert(alert: Alert): RuleSample[] {
-  const { labels, state, activeAtMs, keepFiringSinceMs, notifiedAtMs } = alert;
+  const { labels, state, activeAtMs, firedAtMs = activeAtMs, keepFiringSinceMs, notifiedAtMs } = alert;
   const sample = (name: string, value: number): RuleSample => ({
     labels: labels.with("__name__", name),
     value,
@@ -32,6 +34,7 @@ export function samplesOfAlert(alert: Alert): RuleSample[] {
   return [
     { labels: labels.with("__name__", alertSeries.state).with("alertstate", state), value: 1 },
     sample(alertSeries.active, activeAtMs / 1_000),
+    ...(firedAtMs > activeAtMs ? [sample(alertSeries.fired, firedAtMs / 1_000)] : []),
     ...(keepFiringSinceMs === undefined ? [] : [sample(alertSeries.kept, keepFiringSinceMs / 1_000)]),
     ...notified,
   ];
@@ -42,7 +45,7 @@ export function seriesOfAlerts(alerts: readonly Alert[]): Labels[] {
   return alerts.flatMap(samplesOfAlert).map(({ labels }) => labels);
 }
 
-/** An alert restored from its series. It has no annotations and no value, and `firedAtMs` does not include its rule's `for`. */
+/** An alert restored from its series. It has no annotations and no value, and `firedAtMs` is `activeAtMs` unless it was stored. */
 export interface StoredAlert {
   readonly alert: Alert;
   /** The timestamp of its last sample. */
@@ -56,6 +59,7 @@ interface Parts {
   state?: "firing" | "pending";
   activeAtMs?: number | undefined;
   endedAtMs?: number;
+  firedAtMs?: number;
   keptSinceMs?: number;
   notifiedAtMs?: number;
 }
@@ -98,7 +102,7 @@ export async function readAlerts(
       labels,
       state,
       activeAtMs,
-      firedAtMs: state === "firing" ? activeAtMs : undefined,
+      firedAtMs: state === "firing" ? Math.max(activeAtMs, parts.firedAtMs ?? 0) : undefined,
       keepFiringSinceMs: keptSinceMs,
       resolvedAtMs: undefined,
       notifiedAtMs,
@@ -155,6 +159,7 @@ async function readParts(store: Pick<RuleStore, "select">, request: SelectReques
       parts.writtenAtMs = Math.max(parts.writtenAtMs, timestampsMs[last]!);
       if (hasEnded) parts.endedAtMs = timestampsMs[last]!;
       else if (name === alertSeries.active) parts.activeAtMs = Math.round(values[last]! * 1_000);
+      else if (name === alertSeries.fired) parts.firedAtMs = Math.round(values[last]! * 1_000);
       else if (name === alertSeries.kept) parts.keptSinceMs = Math.round(values[last]! * 1_000);
       else if (name === alertSeries.notified) parts.notifiedAtMs = Math.round(values[last]! * 1_000);
       // If one process wrote "pending" and another wrote "firing", firing wins.

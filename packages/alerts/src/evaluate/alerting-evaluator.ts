@@ -204,8 +204,9 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
         ...alert,
         unconfirmed: "restored",
         annotations: new Map(await this.#expand(known, alert, atMs)),
-        // The alert is already firing and stays so, even if `for` has been increased since.
-        ...(alert.state === "firing" && { firedAtMs: Math.min(alert.activeAtMs + this.rule.forMs, atMs) }),
+        // The alert is already firing and stays so, even if `for` has been increased since. Older releases did not store the time.
+        ...(alert.firedAtMs === alert.activeAtMs &&
+          alert.state === "firing" && { firedAtMs: Math.min(alert.activeAtMs + this.rule.forMs, atMs) }),
       };
       own.set(alert.labels.key, { alert: restored, writtenAtMs });
     }
