@@ -86,7 +86,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const core: Core = { time, health, storage, ingestion, hosts };
 
   const protocols = composeProtocols(context, core);
-  const queries = composeQueries(context, core);
+  const queries: Queries = composeQueries(context, core, (...query) => alerts.gapWarnings(...query));
   const deletes = composeDeletes(context, core, queries);
   const canary = composeCanary(context, { ...core, queries, deletes });
   const portNames = new Map<number, string>();

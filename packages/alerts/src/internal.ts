@@ -14,6 +14,8 @@ export {
 export { AlertsFsm } from "./agreed/alerts-fsm.ts";
 export { fingerprintOf } from "./evaluate/alert.ts";
 export { alertSeries, alertSeriesNames } from "./evaluate/alert-series.ts";
+export { PastRecording } from "./evaluate/past-recording.ts";
+export { recordedMatchers } from "./evaluate/recording-evaluator.ts";
 export { canProduce } from "./evaluate/rule-identity.ts";
 export { queryVector } from "./evaluate/rule-store.ts";
 export { type AlertPeriod, readAlertHistory } from "./history/alert-history.ts";

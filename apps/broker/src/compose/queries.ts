@@ -56,7 +56,11 @@ function unmeteredSamplesMax({ samplesMax }: BrokerConfig["query"]): number {
   return samplesMax === unlimitedSamples ? 50_000_000 : samplesMax;
 }
 
-export function composeQueries(context: Context, { time, health, storage, ingestion, hosts }: Core): Queries {
+export function composeQueries(
+  context: Context,
+  { time, health, storage, ingestion, hosts }: Core,
+  gapWarnings: Required<QueryDeps>["gapWarnings"],
+): Queries {
   const { config, identity, created, store, cluster, member } = context;
   const { draining } = health.lifecycle;
   const { source, replication, watchHub } = storage;
@@ -91,6 +95,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     exportLimiter: new ConcurrencyLimiter(exportsMax, "exports"),
     longestRetentionMs: () => storage.storeNode.retention.longestMs,
     descriptions,
+    gapWarnings,
     replicaLagMsMax: () =>
       storage.storeNode.redis === undefined ? 0 : context.inForce.config.store.redis.replicaLagMs,
     samplesMax: unmeteredSamplesMax(config.query),

@@ -1,10 +1,11 @@
 import type { RuleGroup } from "@mon/proto";
 import type { VNode } from "preact";
+import { useState } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { Card } from "../ui/card.tsx";
 import { Link } from "../ui/link.tsx";
-import { Table } from "../ui/table.tsx";
+import { Table, type TableSort } from "../ui/table.tsx";
 import { messages } from "./messages.ts";
 import { RuleHealth, useRulePage } from "./rule-status.tsx";
 import { useShowMore } from "./show-more.tsx";
@@ -14,16 +15,21 @@ export function RuleCosts({ groups }: { groups: readonly RuleGroup[] }): VNode {
   const t = useMessages(messages);
   const format = useFormat();
   const rulePage = useRulePage();
-  const rows = groups
-    .flatMap((group) =>
-      group.rules.map((rule, index) => ({
-        group,
-        rule,
-        index,
-        costMs: (rule.durationMs * 60_000) / Number(group.intervalMs),
-      })),
-    )
-    .sort((a, b) => b.costMs - a.costMs);
+  const [sort, setSort] = useState<TableSort>({ column: "cost", isDescending: true });
+  const rows = groups.flatMap((group) =>
+    group.rules.map((rule, index) => ({
+      group,
+      rule,
+      index,
+      costMs: (rule.durationMs * 60_000) / Number(group.intervalMs),
+    })),
+  );
+  const valueOfRow = ({ rule, costMs }: (typeof rows)[number]): number =>
+    Number(
+      { samples: rule.samplesRead, cpu: rule.cpuMs, duration: rule.durationMs, cost: costMs }[sort.column] ??
+        -1,
+    );
+  rows.sort((a, b) => (sort.isDescending ? -1 : 1) * (valueOfRow(a) - valueOfRow(b)));
   const [shown, more] = useShowMore(rows, 50);
   return (
     <Card isFlush title={t.rules.costliest} description={t.rules.costDetail}>
@@ -31,7 +37,8 @@ export function RuleCosts({ groups }: { groups: readonly RuleGroup[] }): VNode {
         label={t.rules.costliest}
         rows={shown}
         rowKey={({ group, index }) => `${group.file} ${group.name} ${group.brokerId} ${index}`}
-        sort={{ column: "cost", isDescending: true }}
+        sort={sort}
+        onSort={setSort}
         columns={[
           {
             id: "rule",
@@ -42,6 +49,9 @@ export function RuleCosts({ groups }: { groups: readonly RuleGroup[] }): VNode {
                 <div class="ui-row">
                   <Link {...rulePage(group, rule)}>{rule.name}</Link>
                 </div>
+                {rule.unmatchedSelectors.length > 0 && (
+                  <div class="muted">{t.rules.unmatchedDetail(rule.unmatchedSelectors.join(", "))}</div>
+                )}
               </div>
             ),
           },
@@ -61,14 +71,31 @@ export function RuleCosts({ groups }: { groups: readonly RuleGroup[] }): VNode {
             cell: ({ group }) => format.duration(Number(group.intervalMs)),
           },
           {
+            id: "samples",
+            title: t.rules.samplesRead,
+            isNumeric: true,
+            sorts: "descending",
+            cell: ({ rule }) => rule.samplesRead !== undefined && format.count(rule.samplesRead),
+          },
+          {
+            id: "cpu",
+            title: t.rules.cpuTime,
+            isNumeric: true,
+            sorts: "descending",
+            shownFrom: "tablet",
+            cell: ({ rule }) => rule.cpuMs !== undefined && format.duration(rule.cpuMs),
+          },
+          {
             id: "duration",
+            sorts: "descending",
             title: t.rules.evaluationTime,
             isNumeric: true,
-            shownFrom: "tablet",
+            shownFrom: "desktop",
             cell: ({ rule }) => format.duration(rule.durationMs),
           },
           {
             id: "cost",
+            sorts: "descending",
             title: t.rules.cost,
             isNumeric: true,
             cell: ({ costMs }) => <data value={costMs}>{format.duration(costMs)}</data>,

@@ -40,7 +40,8 @@ function FilteredRules({ groups, problems, missingBrokerIds }: ListRuleGroupsRes
   const { create } = useMessages(editorMessages);
   const { mayOperate } = usePermissions();
   const sort = params.get("sort") === "cost" ? "cost" : "";
-  const hasProblem = ({ lastError }: AlertRule): boolean => lastError !== "";
+  const hasProblem = ({ lastError, unmatchedSelectors }: AlertRule): boolean =>
+    lastError !== "" || unmatchedSelectors.length > 0;
   const isWanted = (group: RuleGroup, rule: AlertRule): boolean =>
     (!problemsOnly || hasProblem(rule)) &&
     `${group.name} ${rule.name} ${rule.query}`.toLowerCase().includes(search.trim().toLowerCase());

@@ -11,10 +11,16 @@ import { messages } from "./messages.ts";
 export type ReplaySpan = "day" | "week" | "range";
 
 /** The result of a rule's last evaluation. */
-export function RuleHealth({ rule: { health, lastError } }: { rule: AlertRule }): VNode {
+export function RuleHealth({ rule: { health, lastError, unmatchedSelectors } }: { rule: AlertRule }): VNode {
   const t = useMessages(messages).rules;
   if (health === "err") return <Status tone="bad" label={t.failing} />;
   if (health !== "ok") return <Status tone="neutral" icon="waiting" label={t.unevaluated} />;
+  if (lastError === "" && unmatchedSelectors.length > 0)
+    return (
+      <span title={t.unmatchedDetail(unmatchedSelectors.join(", "))}>
+        <Status tone="warning" label={t.unmatched} />
+      </span>
+    );
   return lastError === "" ? (
     <Status tone="good" label={t.healthy} />
   ) : (

@@ -17,6 +17,9 @@ const en = {
   unconfirmedHint: (reason: string): string =>
     `It may still take effect. Check that the broker, or a majority of its cluster, is running, and try again. (${reason})`,
   retry: "Try again",
+  gap: (metric: string, from: string, to: string): string =>
+    `${metric} has a gap: its rule did not run from ${from} to ${to}`,
+  earlierGaps: (metric: string, count: number): string => `${metric} has earlier gaps too: ${count}`,
   partial: "The result may be incomplete",
   newTab: "(opens in a new tab)",
   breadcrumbs: "Breadcrumbs",
@@ -43,6 +46,8 @@ export const messages: Catalogue<typeof en> = {
     unconfirmedHint: (reason) =>
       `修改仍可能生效。请确认 Broker（或集群中的多数节点）正在运行，然后重试。（${reason}）`,
     retry: "重试",
+    gap: (metric, from, to) => `${metric} 存在缺口：其规则在 ${from} 至 ${to} 期间未运行`,
+    earlierGaps: (metric, count) => `${metric} 另有 ${count} 处更早的缺口`,
     partial: "结果可能不完整",
     newTab: "（在新标签页中打开）",
     breadcrumbs: "面包屑导航",

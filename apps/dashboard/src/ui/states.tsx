@@ -2,9 +2,11 @@ import { Code, type ConnectError } from "@connectrpc/connect";
 import type { ComponentChildren, VNode } from "preact";
 import type { Query } from "../api/use-query.ts";
 import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
 import { useBrokerStatus } from "../shell/broker-state.tsx";
 import type { Tone } from "./badge.tsx";
 import { Button } from "./button.tsx";
+import { localGapWarning } from "./gap-warning.ts";
 import { Icon, type IconName } from "./icon.tsx";
 import { messages } from "./messages.ts";
 
@@ -100,10 +102,11 @@ export function RefreshError({ error }: { error: ConnectError }): VNode | null {
 /** Says that a result is partial and why. It shows nothing without warnings. */
 export function PartialResult({ warnings }: { warnings: readonly string[] }): VNode | null {
   const t = useMessages(messages);
+  const format = useFormat();
   if (warnings.length === 0) return null;
   return (
     <Notice tone="warning" title={t.partial}>
-      {warnings.join("; ")}
+      {warnings.map((warning) => localGapWarning(warning, t, (atMs) => format.dateTime(atMs))).join("; ")}
     </Notice>
   );
 }

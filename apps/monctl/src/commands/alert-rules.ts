@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type AlertRule, type ListRuleGroupsResponse, RuleKind } from "@mon/proto";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { type Choose, commonFormats, showOnce } from "../context.ts";
 import { problemsError } from "../errors.ts";
 import { examples } from "../help.ts";
@@ -12,16 +12,26 @@ import { formatAge } from "../time.ts";
 import type { View } from "../view.ts";
 import { fetchGroups, notesOf } from "./alert-lists.ts";
 
+type Cost = "samples" | "cpu";
+
 /** Adds `alert rules`, `alert apply` and `alert remove`. */
 export function addRules(alert: Command, choose: Choose): void {
   alert
     .command("rules")
     .summary("rules and their health")
-    .description("Lists the rules of the whole cluster, with the broker that evaluates each.")
-    .addHelpText("after", examples("monctl alert rules", "monctl alert rules --json"))
-    .action(() =>
+    .description(
+      "Lists the rules of the whole cluster, with the broker that evaluates each. SAMPLES and CPU are the cost of one evaluation.",
+    )
+    .addOption(
+      new Option("--sort <by>", "list the rules with the highest cost first").choices(["samples", "cpu"]),
+    )
+    .addHelpText(
+      "after",
+      examples("monctl alert rules", "monctl alert rules --sort samples", "monctl alert rules --json"),
+    )
+    .action(({ sort }: { sort?: Cost }) =>
       choose(commonFormats, (context) =>
-        showOnce(context, async () => rulesView(await fetchGroups(context), context.now())),
+        showOnce(context, async () => rulesView(await fetchGroups(context), context.now(), sort)),
       ),
     );
   alert
@@ -70,8 +80,10 @@ function doneView(name: string, done: string): View {
   return { document, rows: [document], ids: [name], notes: [], table: () => `${done} ${printable(name)}\n` };
 }
 
-function rulesView(answer: ListRuleGroupsResponse, nowMs: number): View {
+function rulesView(answer: ListRuleGroupsResponse, nowMs: number, sort: Cost | undefined): View {
   const all = answer.groups.flatMap((group) => group.rules.map((rule) => ({ group, rule })));
+  const costOf = (rule: AlertRule): number => Number((sort === "cpu" ? rule.cpuMs : rule.samplesRead) ?? -1);
+  if (sort !== undefined) all.sort((a, b) => costOf(b.rule) - costOf(a.rule));
   const rows = all.map(({ group, rule }) => ({
     file: group.file,
     group: group.name,
@@ -82,6 +94,9 @@ function rulesView(answer: ListRuleGroupsResponse, nowMs: number): View {
     health: rule.health,
     lastError: rule.lastError || null,
     evaluatedAtMs: jsonInteger(rule.evaluatedAtMs),
+    samplesRead: rule.samplesRead === undefined ? null : jsonInteger(rule.samplesRead),
+    cpuMs: rule.cpuMs ?? null,
+    unmatchedSelectors: rule.unmatchedSelectors,
     ...(rule.changedBy !== "" && {
       changedBy: rule.changedBy,
       changedAtMs: jsonInteger(rule.changedAtMs),
@@ -111,11 +126,15 @@ function rulesView(answer: ListRuleGroupsResponse, nowMs: number): View {
           { title: "GROUP" },
           { title: "BROKER" },
           { title: "EVALUATED" },
+          { title: "SAMPLES", align: "right" },
+          { title: "CPU", align: "right" },
           { title: "HEALTH" },
         ],
         all.map(({ group, rule }) => [
           ...[rule.name, group.name, group.brokerId].map(printable),
           rule.evaluatedAtMs === 0n ? "not yet" : formatAge(Number(rule.evaluatedAtMs), nowMs),
+          String(rule.samplesRead ?? "-"),
+          rule.cpuMs === undefined ? "-" : `${rule.cpuMs.toFixed(1)}ms`,
           printable(healthText(rule)),
         ]),
         { headers, styleHeader: (line) => style("dim", line) },
@@ -123,6 +142,8 @@ function rulesView(answer: ListRuleGroupsResponse, nowMs: number): View {
   };
 }
 
-function healthText({ health, lastError }: AlertRule): string {
-  return lastError === "" ? health : `${health}: ${lastError}`;
+function healthText({ health, lastError, unmatchedSelectors }: AlertRule): string {
+  const unmatched = unmatchedSelectors.map((selector) => `${selector} has never matched a series`);
+  const details = [lastError, ...unmatched].filter(Boolean);
+  return details.length === 0 ? health : `${health}: ${details.join("; ")}`;
 }

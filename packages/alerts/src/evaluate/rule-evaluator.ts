@@ -3,7 +3,7 @@ import type { Rule } from "../rules/rule.ts";
 import type { TemplateSettings } from "../template/alert-template.ts";
 import { type Alert, asHeld } from "./alert.ts";
 import { canProduce } from "./rule-identity.ts";
-import type { RuleStore } from "./rule-store.ts";
+import type { RuleAnswer, RuleStore } from "./rule-store.ts";
 import { WrittenSeries } from "./written-series.ts";
 
 /** The dependencies of a rule evaluator. */
@@ -56,11 +56,16 @@ export interface RuleStatus {
   /** The time of the last evaluation, or 0 before the first one. */
   readonly evaluatedAtMs: number;
   readonly durationMs: number;
+  /** The samples that its query last read, and the mean CPU time of its last ten runs. */
+  readonly cost?: RuleAnswer["cost"];
   /** The alerts of an alerting rule. Empty for a recording rule. */
   readonly alerts: readonly Alert[];
   /** The recently resolved occurrences of the pending alerts, which receivers may still have to be told of. Absent if there are none. */
   readonly superseded?: readonly Alert[];
 }
+
+/** A thread's CPU time advances in ticks of some milliseconds, so only a mean is meaningful for a short query. */
+const costsKept = 10;
 
 /** Evaluates one rule. */
 export abstract class RuleEvaluator<Kind extends Rule = Rule> {
@@ -69,6 +74,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   protected readonly deps: RuleEvaluatorDeps;
   protected readonly written: WrittenSeries;
   #waitReason: string | undefined;
+  #costs: readonly NonNullable<RuleAnswer["cost"]>[] = [];
   #outcome: Omit<RuleStatus, "alerts" | "rule"> = {
     health: "unknown",
     lastError: "",
@@ -118,6 +124,12 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
       lastError,
       evaluatedAtMs: atMs,
       durationMs: monotonicNow() - begun,
+      ...(this.#costs.length > 0 && {
+        cost: {
+          samples: this.#costs[0]!.samples,
+          cpuMs: this.#costs.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / this.#costs.length,
+        },
+      }),
       ...(health === "ok" && lastError !== "" && { isPartial: true }),
       ...(lacksStore && { lacksStore }),
     };
@@ -143,6 +155,16 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
 
   /** Evaluates the rule, and returns descriptions of the data that could not be read. `readMs` includes the query offset. */
   protected abstract run(atMs: number, readMs: number): Promise<readonly string[]>;
+
+  /** Notes the cost of the rule's query in an evaluation. */
+  protected noteCost(cost: RuleAnswer["cost"]): void {
+    if (cost === undefined) return;
+    // Times are comparable only while the query reads about the same amount.
+    const similar = this.#costs.filter(
+      ({ samples }) => 2 * samples >= cost.samples && samples <= 2 * cost.samples,
+    );
+    this.#costs = [cost, ...similar].slice(0, costsKept);
+  }
 
   /** Replaces {@link run} while the rule is held. It never rejects. */
   protected async runHeld(_atMs: number, _readMs: number): Promise<void> {}

@@ -17,6 +17,8 @@ export interface RuleAnswer {
   readonly missing: readonly string[];
   /** Whether the query read any sample. If not, an empty result means "no data" rather than "the condition is false". */
   readonly hasData: boolean;
+  /** The samples that the query read, and its CPU time. Absent if the store does not measure them. */
+  readonly cost?: { readonly samples: number; readonly cpuMs: number } | undefined;
 }
 
 /** The storage that rules query and write to. */

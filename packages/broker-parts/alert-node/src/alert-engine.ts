@@ -105,13 +105,21 @@ export class AlertEngine {
     );
   }
 
+  get gaps(): RuleGroups["gaps"] {
+    return this.#groups.gaps;
+  }
+
   /** The groups that this broker currently evaluates. */
   get groups(): MessageInitShape<typeof RuleGroupSchema>[] {
     const marksOf = this.#marker(this.#silencer());
     const nowMs = this.#deps.clock.now();
     return this.#groups.own.map(({ file, evaluator, intervalMs, isHeld }) => {
       const rules = evaluator.rules.map((rule) =>
-        ruleMessage(isHeld ? rule : withLateness(rule, intervalMs, nowMs), marksOf),
+        ruleMessage(
+          isHeld ? rule : withLateness(rule, intervalMs, nowMs),
+          marksOf,
+          this.#groups.selectors.unmatchedOf(rule.rule),
+        ),
       );
       const { name, limit } = evaluator.group;
       return { name, file, limit, rules, intervalMs: BigInt(intervalMs), brokerId: this.#deps.nodeId };

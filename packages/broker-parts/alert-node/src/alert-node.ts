@@ -4,6 +4,7 @@ import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import type { TargetLabels } from "@mon/alerts/internal";
 import type { Clock, Timer } from "@mon/base/internal";
 import type { AlertsConfig, BrokerConfig } from "@mon/config";
+import type { QueryRange } from "@mon/promql";
 import type { AlertService } from "@mon/proto";
 import { type AlertCursor, AlertPeerService, type SyncAlertsResponse } from "@mon/proto/internal";
 import type { Route, Routes } from "@mon/rpc";
@@ -201,6 +202,21 @@ export class AlertNode {
     return this.#firing;
   }
 
+  /** Returns a warning for each gap in the recorded series that a valid query reads. */
+  async gapWarnings(query: string, at: number | QueryRange, signal: AbortSignal): Promise<string[]> {
+    const range = typeof at === "number" ? { startMs: at, endMs: at, stepMs: 1 } : at;
+    // By convention, only recorded metrics have a colon. Other queries do not wait for the rules after a restart.
+    if (!this.#engine?.isUpToDate && /[a-z_]:[a-z_]/i.test(query)) await this.#loadForCaller();
+    try {
+      return (await this.#engine?.gaps.warnings(query, range, signal)) ?? [];
+    } catch (error) {
+      signal.throwIfAborted();
+      return [
+        `could not check the recorded series for gaps: ${error instanceof Error ? error.message : error}`,
+      ];
+    }
+  }
+
   /** Adds the metrics about failing, late and held rules. */
   addMetrics(registry: Registry): void {
     this.#coordinator.addTo(registry);
@@ -383,9 +399,9 @@ export class AlertNode {
       senders: this.#deps.senders,
       store: new StoredRuleStore({ ...stored, series, writer: "recorder" }),
     });
+    const withStates = async () => withHostStates(await series(), hostStates, clock.now());
     const store = new StoredRuleStore({
-      series: async () =>
-        withMutedTargets(withHostStates(await series(), hostStates, clock.now()), mutedHosts),
+      series: async () => withMutedTargets(await withStates(), mutedHosts),
       ...stored,
       onPartialResult: () => coordinator.awaitDetection(draining),
       writer: "rules",
@@ -404,6 +420,7 @@ export class AlertNode {
       clock,
       logger,
       store,
+      series: withStates,
       targetLabels: this.#targetLabels,
       agreement: this.#agreement,
       hostStates,

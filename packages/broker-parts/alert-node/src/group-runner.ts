@@ -21,6 +21,8 @@ export interface GroupRunnerDeps<Evaluator extends Evaluated> {
   readonly isOwn: () => boolean;
   /** While this returns false the group is restored, and not evaluated. Default: always true. */
   readonly mayEvaluate?: () => boolean;
+  /** Awaited after each evaluation, with its timestamp. */
+  readonly evaluated?: (evaluator: Evaluator, atMs: number) => Promise<void>;
   /** Called after each evaluation and each restore. */
   readonly changed: () => void;
   readonly clock: Clock;
@@ -172,7 +174,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
     const sinceMs = monotonicNow(clock);
     this.#runningSinceMs = sinceMs;
     try {
-      await (isFirst ? this.#takeOver(this.#evaluator, atMs) : this.#evaluator.evaluate(atMs));
+      await (isFirst ? this.#takeOver(this.#evaluator, atMs) : this.#evaluate(this.#evaluator, atMs));
     } finally {
       this.#lastDurationMs = monotonicNow(clock) - sinceMs;
       this.#runningSinceMs = undefined;
@@ -193,7 +195,12 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
     this.#failedRestores = 0;
     if (mayEvaluate?.() === false) return;
     this.#revision = revision;
-    await evaluator.evaluate(firstEvaluationMs?.(evaluator, atMs) ?? atMs);
+    await this.#evaluate(evaluator, firstEvaluationMs?.(evaluator, atMs) ?? atMs);
+  }
+
+  async #evaluate(evaluator: Evaluator, atMs: number): Promise<void> {
+    await evaluator.evaluate(atMs);
+    await this.#deps.evaluated?.(evaluator, atMs);
   }
 
   async #restore(atMs: number): Promise<void> {

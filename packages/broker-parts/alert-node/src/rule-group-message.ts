@@ -33,15 +33,18 @@ export function withLateness(status: RuleStatus, intervalMs: number, nowMs: numb
 
 /** Converts a rule's status to its API message. */
 export function ruleMessage(
-  { rule, health, lastError, evaluatedAtMs, durationMs, alerts }: RuleStatus,
+  { rule, health, lastError, evaluatedAtMs, durationMs, cost, alerts }: RuleStatus,
   marksOf: (alert: Alert) => AlertMarks,
+  unmatchedSelectors: readonly string[] = [],
 ): MessageInitShape<typeof AlertRuleSchema> {
   const common = {
     name: rule.name,
     query: rule.query,
     health,
     lastError,
+    unmatchedSelectors: [...unmatchedSelectors],
     durationMs,
+    ...(cost && { samplesRead: BigInt(cost.samples), cpuMs: cost.cpuMs }),
     labels: Object.fromEntries(rule.labels),
     evaluatedAtMs: BigInt(evaluatedAtMs),
   };

@@ -16,11 +16,15 @@ import type { Registry } from "prom-client";
 import type { EvaluationCoordinator } from "./evaluation/coordinator.ts";
 import { awaitedRecording, type Recording } from "./evaluation/recorded-inputs.ts";
 import type { OwnGroup } from "./evaluation/rule-health.ts";
+import { SelectorCheck, type SelectorCheckDeps } from "./evaluation/selector-check.ts";
 import { type ScrapeGaps, UnscrapedInputs } from "./evaluation/unscraped-inputs.ts";
 import { type Evaluated, GroupRunner } from "./group-runner.ts";
 import { readsOnlyHostStates } from "./host-states.ts";
 import { externalLabelsOf } from "./outgoing-labels.ts";
 import { OwnMetrics } from "./own-metrics.ts";
+import { GapFiller } from "./recording/gap-filler.ts";
+import { GapFinder } from "./recording/gap-finder.ts";
+import { scheduledRules } from "./recording/recorded-steps.ts";
 import type { LoadedFile } from "./rule-files.ts";
 import { StarterRuleStore } from "./starter-rule-store.ts";
 
@@ -39,6 +43,8 @@ export interface RuleGroupsDeps {
   readonly config: () => AlertsConfig;
   /** The cluster's stored series. */
   readonly store: RuleStore;
+  /** The same series, with what is missing of them. Default: those of `store`. */
+  readonly series?: SelectorCheckDeps["series"];
   /** Default: starter alerts get no labels from targets. */
   readonly targetLabels?: TargetLabels;
   /** This broker's own metrics. */
@@ -84,11 +90,16 @@ const collectRepeatMs = 600_000;
 
 /** Runs the groups of all rule files. When the files change, alerts continue under the rules with their name and labels, or are resolved. */
 export class RuleGroups {
+  readonly gaps: GapFinder;
+  readonly selectors: SelectorCheck;
   readonly #deps: RuleGroupsDeps;
   readonly #own: OwnMetrics;
   readonly #unscraped: UnscrapedInputs;
   readonly #removed: RemovedRules;
   readonly #removedRunner: GroupRunner<Evaluated>;
+  readonly #filler: GapFiller;
+  /** Fills gaps and checks selectors, without delaying any group. */
+  readonly #upkeepRunner: GroupRunner<Evaluated>;
   /** The running groups, keyed by file and content, so that an unchanged group keeps running. */
   #running = new Map<string, Running>();
   /** Resolves when the runners of replaced groups have stopped. */
@@ -120,6 +131,35 @@ export class RuleGroups {
       clock,
       logger,
     });
+    this.gaps = new GapFinder(store, () => clock.now());
+    this.#filler = new GapFiller({
+      store,
+      finder: this.gaps,
+      groups: () => this.own.flatMap(({ evaluator, isHeld, isLate }) => (isHeld || isLate ? [] : evaluator)),
+      everyMs: () => config().everyMs,
+      monotonicNow: () => performance.now(),
+    });
+    this.selectors = new SelectorCheck({
+      series: deps.series ?? (async () => ({ source: store, missing: () => [] })),
+      rules: () =>
+        this.own.flatMap(({ file, evaluator, isHeld }) =>
+          file === "starter" || isHeld ? [] : evaluator.group.rules,
+        ),
+      everyMs: () => config().everyMs,
+      monotonicNow: () => performance.now(),
+    });
+    this.#upkeepRunner = new GroupRunner<Evaluated>({
+      key: "missed steps",
+      intervalMs: config().everyMs,
+      create: () => ({
+        restore: async () => {},
+        evaluate: (atMs) => this.#filler.fill(atMs).finally(() => this.selectors.check(atMs)),
+      }),
+      isOwn: () => true,
+      changed: () => {},
+      clock,
+      logger,
+    });
   }
 
   get own(): OwnGroup[] {
@@ -145,6 +185,7 @@ export class RuleGroups {
   startEvaluating(): void {
     this.#isEvaluating = true;
     this.#removedRunner.start();
+    this.#upkeepRunner.start();
   }
 
   /** Starts groups that are new or have changed, and stops those that are gone. */
@@ -175,6 +216,8 @@ export class RuleGroups {
     if (gone.size > 0) this.#firstCollectedAtMs = undefined;
     for (const evaluator of previous) this.#removed.add(evaluator);
     this.#removedRunner.setInterval(this.#deps.config().everyMs);
+    this.#upkeepRunner.setInterval(this.#deps.config().everyMs);
+    this.gaps.setRules(wanted.flatMap(({ group }) => scheduledRules(group, this.#intervalOf(group))));
   }
 
   /**
@@ -197,7 +240,11 @@ export class RuleGroups {
   }
 
   async stop(): Promise<void> {
-    const runners = [this.#removedRunner, ...[...this.#running.values()].map(({ runner }) => runner)];
+    const runners = [
+      this.#removedRunner,
+      this.#upkeepRunner,
+      ...[...this.#running.values()].map(({ runner }) => runner),
+    ];
     await Promise.all([this.#stopping, ...runners.map((runner) => runner.stop())]);
   }
 
@@ -243,6 +290,7 @@ export class RuleGroups {
           ? !coordinator.hasDeparted
           : coordinator.isOwn(key, { needsStore: scope === "data" }),
       mayEvaluate: () => this.#isEvaluating,
+      evaluated: (evaluator, atMs) => this.#filler.noteEvaluation(evaluator, runner.intervalMs, atMs),
       changed,
       clock,
       logger,

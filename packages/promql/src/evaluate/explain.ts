@@ -46,14 +46,26 @@ export async function explain(
   return reads;
 }
 
-/** Returns the selectors of a query as they are written in it, each with what it reads. @throws {PromqlError} PROMQL_INVALID */
-export function selectionsOf(query: string, range: QueryRange): Map<string, SelectRequest> {
+/**
+ * Returns the selectors of a query as they are written in it, each with what it reads.
+ *
+ * @param options - with `isEach`, a repeated selector has an entry for each use, and the keys are their positions
+ * @throws {PromqlError} PROMQL_INVALID
+ */
+export function selectionsOf(
+  query: string,
+  range: QueryRange,
+  {
+    lookBackMs = defaultLookBackMs,
+    isEach = false,
+  }: { readonly lookBackMs?: number; readonly isEach?: boolean } = {},
+): Map<string, SelectRequest> {
   const grid = gridOf(range);
-  const context = { query: grid, lookBackMs: defaultLookBackMs, subqueryStepMs: defaultSubqueryStepMs };
+  const context = { query: grid, lookBackMs, subqueryStepMs: defaultSubqueryStepMs };
   const selections = new Map<string, SelectRequest>();
   for (const { selector, request } of readsOf(parse(query, timesOf(range)), grid, context)) {
     const { start, end } = selector.kind === "matrixSelector" ? selector.selector : selector;
-    const text = query.slice(start, end);
+    const text = isEach ? String(start) : query.slice(start, end);
     if (!selections.has(text)) selections.set(text, request);
   }
   return selections;

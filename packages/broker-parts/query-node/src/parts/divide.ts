@@ -39,7 +39,10 @@ export function divideAmong(
         replicaLagMsMax: replicas?.lagMsMax,
       };
       const results = await Promise.all(shares.map((share) => brokers.evaluate({ ...call, share }, held)));
-      for (const { samplesRead } of results) meter.countSamples(samplesRead);
+      for (const { samplesRead, cpuMs } of results) {
+        meter.countSamples(samplesRead);
+        meter.countCpu(cpuMs);
+      }
       for (const { lagMs } of results) replicas?.note(lagMs);
       brokers.record("divided");
       return joinPartResults(results);

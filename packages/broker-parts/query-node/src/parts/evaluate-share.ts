@@ -34,5 +34,11 @@ export async function evaluateShare(
   );
   opened.assertCurrent?.();
   if (missing.length > 0) throw new ApiError("unavailable", missing[0]!);
-  return { ...value, series, samplesRead: query.meter!.samplesRead, lagMs: replicas.lagMs };
+  return {
+    ...value,
+    series,
+    samplesRead: query.meter!.samplesRead,
+    cpuMs: query.meter!.cpuMs,
+    lagMs: replicas.lagMs,
+  };
 }

@@ -16,6 +16,8 @@ export interface PartCall {
 
 export interface EvaluatedPart extends PartResult {
   readonly samplesRead: number;
+  /** The CPU time that the part took. */
+  readonly cpuMs: number;
   /** An upper bound on the lag of the replicas that were read. */
   readonly lagMs?: number;
 }

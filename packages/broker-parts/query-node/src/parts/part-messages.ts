@@ -97,6 +97,7 @@ export function* responsesOf({
   infos,
   samplesUsed,
   samplesRead,
+  cpuMs,
   lagMs = 0,
 }: EvaluatedPart): Generator<PartResponse> {
   const batch: SeriesSamples[] = [];
@@ -108,7 +109,7 @@ export function* responsesOf({
     yield responseOf(batch.splice(0));
     bytes = 0;
   }
-  const counts = { samplesUsed: BigInt(samplesUsed), samplesRead: BigInt(samplesRead) };
+  const counts = { samplesUsed: BigInt(samplesUsed), samplesRead: BigInt(samplesRead), cpuMs };
   yield responseOf(batch, { warnings: [...warnings], infos: [...infos], ...counts, lagMs });
 }
 

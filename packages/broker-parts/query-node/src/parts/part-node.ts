@@ -98,13 +98,14 @@ export class PartNode implements PartBrokers {
       clearTimeout(silence);
     }
     if (summary === undefined) throw new ConnectError("the part has no summary", Code.DataLoss);
-    const { warnings, infos, samplesUsed, samplesRead, lagMs } = summary;
+    const { warnings, infos, samplesUsed, samplesRead, cpuMs, lagMs } = summary;
     return {
       series,
       warnings,
       infos,
       samplesUsed: Number(samplesUsed),
       samplesRead: Number(samplesRead),
+      cpuMs,
       lagMs,
     };
   }

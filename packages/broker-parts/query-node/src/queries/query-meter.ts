@@ -36,18 +36,20 @@ export class QueryMeter implements MemoryAccount {
   refusal: Error | undefined;
   readonly #units: Int32Array;
   readonly #samples: BigInt64Array;
+  readonly #cpuMicroseconds: BigInt64Array;
   /** The bytes that this thread has taken and does not use. */
   #spareBytes = 0;
   #isClosed = false;
 
   /** Without `counters`, it starts a new account. */
   constructor({
-    counters = new SharedArrayBuffer(16),
+    counters = new SharedArrayBuffer(24),
     ...rest
   }: Omit<MeterState, "counters"> & Partial<MeterState>) {
     this.state = { counters, ...rest };
     this.#units = new Int32Array(counters, 0, 2);
     this.#samples = new BigInt64Array(counters, 8, 1);
+    this.#cpuMicroseconds = new BigInt64Array(counters, 16, 1);
   }
 
   get peakBytes(): number {
@@ -56,6 +58,15 @@ export class QueryMeter implements MemoryAccount {
 
   get samplesRead(): number {
     return Number(Atomics.load(this.#samples, 0));
+  }
+
+  /** The CPU time of the threads while they evaluated the query. It includes the other work that they did in between. */
+  get cpuMs(): number {
+    return Number(Atomics.load(this.#cpuMicroseconds, 0)) / 1_000;
+  }
+
+  countCpu(ms: number): void {
+    Atomics.add(this.#cpuMicroseconds, 0, BigInt(Math.round(ms * 1_000)));
   }
 
   countSamples(count: number): void {

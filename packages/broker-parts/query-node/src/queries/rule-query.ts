@@ -9,6 +9,7 @@ export interface RuleResult {
   readonly missing: readonly string[];
   /** Whether the query read any sample. */
   readonly hasData: boolean;
+  readonly cost: { readonly samples: number; readonly cpuMs: number };
 }
 
 /** Evaluates the expression of a rule, ahead of all other queries. A scalar becomes one sample without labels. */
@@ -36,5 +37,6 @@ export async function evaluateRule(
   if (value.type !== "vector" && value.type !== "scalar")
     throw new Error("rule result is not a vector or scalar");
   const samples = series.map(instantSample);
-  return { samples, missing, hasData: query.meter!.samplesRead > 0 };
+  const { samplesRead, cpuMs } = query.meter!;
+  return { samples, missing, hasData: samplesRead > 0, cost: { samples: samplesRead, cpuMs } };
 }

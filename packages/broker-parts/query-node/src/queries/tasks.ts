@@ -8,6 +8,7 @@ import { samplesIn } from "@mon/store/internal";
 import { compareSeries } from "../changes/compare-series.ts";
 import { evaluateChart } from "../charts/evaluate-chart.ts";
 import { evaluatePart } from "../parts/evaluate-part.ts";
+import { CpuTimer } from "./cpu-timer.ts";
 import { evaluateToJson, evaluateToSeries } from "./evaluate-promql.ts";
 import type { QueryMeter } from "./query-meter.ts";
 import { planSplit } from "./split-plan.ts";
@@ -100,12 +101,13 @@ export async function runTask<Name extends TaskName>(
       yield batch;
     }
   }
+  using timer = new CpuTimer(meter);
   try {
     return await tasks[name](input, {
       source: {
         select: (request) => counted(source.select(request)),
         lend: (request) => counted(source.lend?.(request) ?? source.select(request)),
-        divide,
+        divide: divide && ((...part) => timer.without(() => divide(...part))),
         partsAhead,
       },
       options: { signal, samplesMax, memory: meter, breathe: () => nextQueryTurn(signal) },

@@ -15,6 +15,7 @@ export interface PrometheusRoutesDeps
     | "clockProblem"
     | "draining"
     | "runner"
+    | "gapWarnings"
     | "replicaLagMsMax"
   > {
   /** The broker's version, as semver. */

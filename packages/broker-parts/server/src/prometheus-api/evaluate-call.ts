@@ -39,11 +39,19 @@ export async function* evaluate(
     const task = taskOf(request, deps.clock.now());
     using query = runner.begin({ api: "Evaluate", text: request.query, caller, signal, timeoutMs });
     const replicas = new ReplicaReads(request.stepMs === 0n ? 0 : deps.replicaLagMsMax?.());
-    const running = query.run((attempt) =>
-      evaluateTask(runner, attempt, task, storedSeriesOf(deps.source.view(), undefined, replicas)),
-    );
+    const running = query.run(async (attempt) => {
+      const stored = storedSeriesOf(deps.source.view(), undefined, replicas);
+      const evaluated = await evaluateTask(runner, attempt, task, stored);
+      const { sampling }: ChartSummary = evaluated.value;
+      const text = sampling?.query ?? task.input.query;
+      const isComplete = evaluated.missing.length === 0;
+      return {
+        ...evaluated,
+        gaps: isComplete ? await deps.gapWarnings?.(text, task.input.at, attempt.signal) : [],
+      };
+    });
     while (!(await settlesWithin(running, progressMs))) yield {};
-    const { value, series: result = [], missing } = await running;
+    const { value, series: result = [], missing, gaps = [] } = await running;
     const { sampling, statistics }: ChartSummary = value;
     const series = await withPercentiles(result, query.signal);
     for (const message of messagesOf(series, statistics)) {
@@ -59,7 +67,7 @@ export async function* evaluate(
         ageMs: replicas.lagMs,
         ...completeness(deps, missing),
       },
-      warnings: [...value.warnings, ...replicas.warnings],
+      warnings: [...value.warnings, ...replicas.warnings, ...gaps],
       infos: [...value.infos],
       ...(sampling && { sampling }),
     };

@@ -28,7 +28,8 @@ export async function answerQuery(call: Call, at: number | QueryRange): Promise<
   known?.finish(missing.length === 0 && replicas.lagMs === 0 ? series : undefined);
   for (const reason of missing) call.missing.add(reason);
   const { infos, seriesCount } = value;
-  const warnings = [...value.warnings, ...replicas.warnings];
+  const gaps = missing.length === 0 ? await deps.gapWarnings?.(query, at, signal) : undefined;
+  const warnings = [...value.warnings, ...replicas.warnings, ...(gaps ?? [])];
   const data = hasStats ? withStats(body, statsOf(attempt.query)) : body;
   return { data, warnings: seriesCount > limit ? [...warnings, truncated] : warnings, infos };
 }

@@ -1,4 +1,5 @@
 import type { Clock } from "@mon/base/internal";
+import type { QueryRange } from "@mon/promql";
 import type { QuerySource } from "@mon/query";
 import type { QueryRunner } from "@mon/query-node";
 import type { ConcurrencyLimiter, WatchHub } from "@mon/rpc";
@@ -24,6 +25,12 @@ export interface QueryDeps {
   readonly runner?: QueryRunner;
   /** Returns how far a replica may lag for PromQL range queries to read it. By default, and with 0, they read primaries. */
   readonly replicaLagMsMax?: () => number;
+  /** Returns warnings about the gaps in the recorded series that a valid PromQL query reads. Default: none. */
+  readonly gapWarnings?: (
+    query: string,
+    at: number | QueryRange,
+    signal: AbortSignal,
+  ) => Promise<readonly string[]>;
   readonly samplesMax: number;
   readonly timeoutMs: number;
   /** Aborted when the broker stops. */
