@@ -123,7 +123,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     alerts,
     administration,
     reloading,
-    fleet: composeFleet(hosts, queries, configuration),
+    fleet: composeFleet(context, hosts, queries, configuration),
   });
   const load = new OwnLoad({
     ackLatency: ingestion.telemetry.ackLatency,

@@ -4,7 +4,7 @@ export type CommandGroups = Readonly<Record<string, readonly string[]>>;
 /** The subcommands by task, for each command that has more than six. The key is the command as a user types it. */
 export const commandGroups: Readonly<Record<string, CommandGroups>> = {
   monctl: {
-    "Check health": ["status", "hosts", "targets", "rejections", "queries", "usage"],
+    "Check health": ["status", "hosts", "targets", "rejections", "queries", "usage", "timeline"],
     "Explore data": ["query", "metrics", "watch", "changes"],
     "Manage alerts and boards": ["alert", "board"],
     "Move data in and out": ["check", "import", "push", "export", "delete"],

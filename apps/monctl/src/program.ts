@@ -24,6 +24,7 @@ import { addScale } from "./commands/scale.ts";
 import { addStatus } from "./commands/status.ts";
 import { addStore } from "./commands/store.ts";
 import { addTargets } from "./commands/targets.ts";
+import { addTimeline } from "./commands/timeline.ts";
 import { addTls } from "./commands/tls.ts";
 import { addToken } from "./commands/token.ts";
 import { addUsage } from "./commands/usage.ts";
@@ -87,6 +88,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addQuery,
     addQueries,
     addRejections,
+    addTimeline,
     addChanges,
     addExport,
     addPush,

@@ -1,4 +1,4 @@
-import type { GetTimelineResponse, ListAlertHistoryResponse } from "@mon/proto";
+import { ClusterEventKind, type GetTimelineResponse, type ListAlertHistoryResponse } from "@mon/proto";
 import { alertPage } from "../alerts/alert-row.ts";
 import { byName, stateOf } from "../hosts/fleet.ts";
 import { COMPARED_MAX } from "../hosts/host-selection.ts";
@@ -29,10 +29,10 @@ const TOGETHER_MS = 180_000;
 const MARGIN_MS = 600_000;
 const ALERT_LANES_MAX = 5;
 
-/** Alerts, unhealthy hosts and changes of the configuration, the latest first. */
+/** Alerts, unhealthy hosts and changes of the configuration and of the cluster, the latest first. */
 export function timelineEvents(
   { alerts }: ListAlertHistoryResponse,
-  { episodes, configEvents }: GetTimelineResponse,
+  { episodes, configEvents, clusterEvents }: GetTimelineResponse,
   { t, hostText }: Wording,
 ): TimelineEvent[] {
   const names = (all: readonly string[]): string =>
@@ -89,17 +89,41 @@ export function timelineEvents(
   });
 
   const ofConfig = configEvents.map(
-    ({ version, atMs, keys }): TimelineEvent => ({
+    ({ version, atMs, keys, author }): TimelineEvent => ({
       startMs: Number(atMs),
       endMs: Number(atMs),
       lane: t.configuration,
       tone: "waiting",
       title: t.configChanged(version),
-      detail: names(keys),
+      detail: author === "" ? names(keys) : t.changedBy(names(keys), author),
       link: { to: "/settings/configuration" },
     }),
   );
-  return [...ofAlerts, ...ofHosts, ...ofConfig].sort((a, b) => b.startMs - a.startMs);
+  const titles: Partial<Record<ClusterEventKind, (subject: string, previous: string) => string>> = {
+    [ClusterEventKind.BROKER_STARTED]: t.cluster.started,
+    [ClusterEventKind.MEMBER_JOINED]: t.cluster.joined,
+    [ClusterEventKind.MEMBER_LEFT]: t.cluster.left,
+    [ClusterEventKind.MEMBER_UNREACHABLE]: t.cluster.unreachable,
+    [ClusterEventKind.MEMBER_RETURNED]: t.cluster.returned,
+    [ClusterEventKind.LEADER_ELECTED]: t.cluster.elected,
+    [ClusterEventKind.REDIS_FAILOVER]: t.cluster.failover,
+    [ClusterEventKind.SCALED]: t.cluster.scaled,
+  };
+  const ofCluster = clusterEvents.map(
+    ({ kind, atMs, subject, previous, isApproximate }): TimelineEvent => ({
+      startMs: Number(atMs),
+      endMs: Number(atMs),
+      lane: t.cluster.lane,
+      tone:
+        kind === ClusterEventKind.MEMBER_UNREACHABLE || kind === ClusterEventKind.REDIS_FAILOVER
+          ? "warning"
+          : "waiting",
+      title: titles[kind]?.(subject, previous) ?? subject,
+      detail: isApproximate ? t.cluster.approximate : "",
+      link: { to: "/cluster" },
+    }),
+  );
+  return [...ofAlerts, ...ofHosts, ...ofConfig, ...ofCluster].sort((a, b) => b.startMs - a.startMs);
 }
 
 function hostsLink(keys: readonly string[], { startMs, endMs }: Period): Destination {

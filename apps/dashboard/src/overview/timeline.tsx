@@ -24,7 +24,7 @@ const DAY_MS = 86_400_000;
 const CHANGE_WINDOW = { beforeMs: 600_000, afterMs: 1_800_000 } as const;
 
 /**
- * What happened in the page's time range: alerts, unhealthy hosts and changes of the configuration.
+ * What happened in the page's time range: alerts, unhealthy hosts and changes of the configuration and of the cluster.
  *
  * @param isWanted - false while the cards above it are loading, which its requests would delay
  */

@@ -1,4 +1,5 @@
 import { EventEmitter, once } from "node:events";
+import { setTimeout as delay } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { type ConfigVersion, newestOf, type Settings } from "@mon/config/versions";
@@ -52,6 +53,7 @@ const catchUpMs = 3_000;
 const waitMs = 5_000;
 /** How long the edits of other brokers' files are cached. */
 const peerEditsTtlMs = 10_000;
+const peerEditsWaitMs = 500;
 
 /** Manages the configuration of a running broker: it follows the file and the cluster's versions, and accepts changes. */
 export class ConfigNode {
@@ -117,14 +119,26 @@ export class ConfigNode {
 
   /**
    * When each version was made or a file was edited, and which keys changed, the oldest first. An edit has the version 0. The edits of
-   * other brokers are refreshed in the background, so that a slow broker does not delay the caller.
+   * other brokers are awaited only briefly, so that a slow broker does not delay the caller.
    */
-  get history(): { readonly version: number; readonly atMs: number; readonly keys: readonly string[] }[] {
-    void this.#refreshPeerEdits();
-    const edits = [...this.#editLog.edits, ...this.#peerEdits].map((edit) => ({ ...edit, number: 0 }));
+  async history(): Promise<
+    {
+      readonly version: number;
+      readonly atMs: number;
+      readonly keys: readonly string[];
+      readonly author: string;
+    }[]
+  > {
+    await Promise.race([this.#refreshPeerEdits(), delay(peerEditsWaitMs, undefined, { ref: false })]);
+    const edits = [...this.#editLog.edits, ...this.#peerEdits].map((edit) => ({
+      ...edit,
+      number: 0,
+      author: "",
+    }));
     return [...this.#log.state.versions.filter(({ number }) => number > 0), ...edits]
-      .map(({ number, atMs, changes }) => ({
+      .map(({ number, atMs, changes, author }) => ({
         version: number,
+        author,
         atMs: Number(atMs),
         keys: changes.map(({ key }) => key),
       }))

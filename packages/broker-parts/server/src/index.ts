@@ -13,6 +13,7 @@ export { Lifecycle } from "./lifecycle.ts";
 export { MetricDescriptions } from "./metric-metadata/metric-descriptions.ts";
 export { AvailabilityPeers } from "./observe/availability-peers.ts";
 export { BrokerAvailability } from "./observe/broker-availability.ts";
+export { readClusterEvents, scalingEvents } from "./observe/cluster-events.ts";
 export { addCollisionMetrics, collisionFactsOf } from "./observe/collision-metrics.ts";
 export { createMetrics } from "./observe/metrics.ts";
 export { addSampleMetric } from "./observe/protocol-metrics.ts";

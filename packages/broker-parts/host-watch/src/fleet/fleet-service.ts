@@ -1,18 +1,28 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import type { Host, Outage } from "@mon/hostmgr/hosts";
 import type { GuardAlarm } from "@mon/hostmgr/internal";
-import type { FleetService } from "@mon/proto";
-import type { QuerySource } from "@mon/query";
+import type { ClusterEventKind, FleetService } from "@mon/proto";
+import type { QuerySource, QueryView } from "@mon/query";
+import { connectionKey } from "@mon/rpc";
 import { alarmMessage, hostStates } from "../host-message.ts";
 import { FleetSnapshot } from "./fleet-snapshot.ts";
 import { episodesIn, readStateChanges } from "./host-episodes.ts";
 import type { Rejections } from "./rejections.ts";
 
-/** A configuration change, reduced to what callers with read access may see. */
+/** A configuration change without its values. */
 export interface ConfigEvent {
   readonly version: number;
   readonly atMs: number;
   readonly keys: readonly string[];
+  /** Only administrators may see it. */
+  readonly author: string;
+}
+
+/** A change of the cluster, with the fields of `mon.v1.ClusterEvent`. */
+interface ClusterEvent {
+  readonly kind: ClusterEventKind;
+  readonly atMs: number;
+  readonly subject: string;
 }
 
 /** What the service needs of the other parts of a broker. */
@@ -23,7 +33,13 @@ export interface FleetSources {
     run: (signal: AbortSignal) => Promise<T>,
     context?: HandlerContext,
   ) => Promise<T>;
-  readonly configEvents: () => readonly ConfigEvent[];
+  readonly configEvents: () => Promise<readonly ConfigEvent[]>;
+  /** It may also return events outside of the range. */
+  readonly clusterEvents: (
+    view: QueryView,
+    range: { readonly startMs: number; readonly endMs: number },
+    signal: AbortSignal,
+  ) => Promise<readonly ClusterEvent[]>;
 }
 
 /** Dependencies of {@link createFleetService}. */
@@ -43,6 +59,7 @@ export interface FleetServiceDeps extends FleetSources {
 export type FleetHandlers = Omit<ServiceImpl<typeof FleetService>, "getFleetResources">;
 
 const episodesMax = 2_000;
+const clusterEventsMax = 1_000;
 
 export function createFleetService(deps: FleetServiceDeps): FleetHandlers {
   const snapshot = new FleetSnapshot(deps);
@@ -68,11 +85,28 @@ export function createFleetService(deps: FleetServiceDeps): FleetHandlers {
         // Changes are read up to the present, because an episode may end after the requested range.
         const nowMs = Math.ceil(deps.now());
         const range = { startMs: Math.min(startMs, nowMs), endMs: nowMs };
-        const changes = await readStateChanges(view, { ...range, brokerIds: deps.brokers(), signal });
-        return { view, changes };
+        const events = await deps.clusterEvents(
+          view,
+          { startMs: range.startMs, endMs: Math.min(endMs, nowMs) },
+          signal,
+        );
+        const changes = request.omitsEpisodes
+          ? undefined
+          : await readStateChanges(view, { ...range, brokerIds: deps.brokers(), signal });
+        return { view, changes, events };
       };
-      const { view, changes } = await deps.guardedQuery(context.signal, read, context);
-      const episodes = episodesIn({ startMs, endMs }, changes, deps.hosts());
+      const [{ view, changes, events }, configEvents] = await Promise.all([
+        deps.guardedQuery(context.signal, read, context),
+        deps.configEvents(),
+      ]);
+      const episodes = changes === undefined ? [] : episodesIn({ startMs, endMs }, changes, deps.hosts());
+      const isInRange = ({ atMs }: { readonly atMs: number }): boolean => atMs >= startMs && atMs <= endMs;
+      const clusterEvents = events
+        .filter(isInRange)
+        .sort((a, b) => b.atMs - a.atMs || a.kind - b.kind || a.subject.localeCompare(b.subject));
+      const omitted = clusterEvents.length - clusterEventsMax;
+      // A caller without a role is admitted only while authentication is off, and may then do everything.
+      const isAdmin = (context.values.get(connectionKey).caller?.role ?? "admin") === "admin";
       return {
         episodes: episodes.slice(0, episodesMax).map((episode) => ({
           key: episode.key,
@@ -81,12 +115,22 @@ export function createFleetService(deps: FleetServiceDeps): FleetHandlers {
           endMs: BigInt(episode.endMs ?? 0),
         })),
         episodesTotal: episodes.length,
-        configEvents: deps
-          .configEvents()
-          .filter(({ atMs }) => atMs >= startMs && atMs <= endMs)
+        configEvents: configEvents
+          .filter(isInRange)
           .sort((a, b) => b.atMs - a.atMs || b.version - a.version)
-          .map(({ version, atMs, keys }) => ({ version, atMs: BigInt(atMs), keys: [...keys] })),
-        missing: [...view.missing],
+          .map(({ version, atMs, keys, author }) => ({
+            version,
+            atMs: BigInt(atMs),
+            keys: [...keys],
+            author: isAdmin ? author : "",
+          })),
+        clusterEvents: clusterEvents
+          .slice(0, clusterEventsMax)
+          .map((event) => ({ ...event, atMs: BigInt(Math.round(event.atMs)) })),
+        missing: [
+          ...view.missing,
+          ...(omitted > 0 ? [`${omitted} earlier changes of the cluster are not listed`] : []),
+        ],
       };
     },
 

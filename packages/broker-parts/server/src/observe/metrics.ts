@@ -114,6 +114,13 @@ export function createMetrics(sources: Inventorys): Registry {
     "From a batch's arrival to its outcome; can be added up over brokers.",
     () => [[{}, telemetry.ackLatency]],
   );
+  const startedAtMs = Math.round(sources.now());
+  addGauge(
+    registry,
+    "mon_start_time_seconds",
+    "When the broker started, in Unix seconds.",
+    () => startedAtMs / 1_000,
+  );
   addGauge(registry, "mon_ready", "Whether the broker accepts reports, as /readyz shows.", async () =>
     (await lifecycle.health()).isReady ? 1 : 0,
   );

@@ -2,19 +2,19 @@
 // @generated from file mon/v1/fleet.proto (package mon.v1, syntax proto3)
 /* eslint-disable */
 
-import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { HostAlarm, HostLabels, HostMaintenance, HostState } from "./host_pb.ts";
 import { file_mon_v1_host } from "./host_pb.ts";
 import type { Reason } from "./monitor_pb.ts";
 import { file_mon_v1_monitor } from "./monitor_pb.ts";
-import type { Message } from "@bufbuild/protobuf";
+import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
 /**
  * Describes the file mon/v1/fleet.proto.
  */
 export const file_mon_v1_fleet: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvZmxlZXQucHJvdG8SBm1vbi52MSIoCg9HZXRGbGVldFJlcXVlc3QSFQoNa25vd25fdmVyc2lvbhgBIAEoCSJoChBHZXRGbGVldFJlc3BvbnNlEg8KB3ZlcnNpb24YASABKAkSIQoFaG9zdHMYAiABKAsyEi5tb24udjEuRmxlZXRIb3N0cxIgCgVhbGFybRgDIAEoCzIRLm1vbi52MS5Ib3N0QWxhcm0iuAMKCkZsZWV0SG9zdHMSDQoFdG90YWwYASABKA0SDAoEa2V5cxgCIAMoCRIhCgZzdGF0ZXMYAyADKA4yES5tb24udjEuSG9zdFN0YXRlEhAKCHNpbmNlX21zGAQgAygDEhYKDnJlYXNvbl9pbmRleGVzGAUgAygNEhkKEWxhYmVsX3NldF9pbmRleGVzGAYgAygNEhEKCWFkZHJlc3NlcxgHIAMoCRIUCgxzb3VyY2VfbWFza3MYCCADKA0SDwoHcmVhc29ucxgJIAMoCRImCgpsYWJlbF9zZXRzGAogAygLMhIubW9uLnYxLkhvc3RMYWJlbHMSOAoLbWFpbnRlbmFuY2UYCyADKAsyIy5tb24udjEuRmxlZXRIb3N0cy5NYWludGVuYW5jZUVudHJ5EiQKB291dGFnZXMYDCADKAsyEy5tb24udjEuRmxlZXRPdXRhZ2USFgoOYWdlbnRfdmVyc2lvbnMYDSADKAkaSwoQTWFpbnRlbmFuY2VFbnRyeRILCgNrZXkYASABKAkSJgoFdmFsdWUYAiABKAsyFy5tb24udjEuSG9zdE1haW50ZW5hbmNlOgI4ASJTCgtGbGVldE91dGFnZRIQCghzaW5jZV9tcxgBIAEoAxIMCgRrZXlzGAIgAygJEg4KBmNvbW1vbhgDIAEoCRIUCgxjb21tb25fY291bnQYBCABKA0idQoYR2V0RmxlZXRSZXNvdXJjZXNSZXF1ZXN0EhAKCHN0YXJ0X21zGAEgASgDEg4KBmVuZF9tcxgCIAEoAxIVCg1rbm93bl92ZXJzaW9uGAMgASgJEg8KB2RldGFpbHMYBCABKAgSDwoHaG9zdF9pZBgFIAEoCSJXChlHZXRGbGVldFJlc291cmNlc1Jlc3BvbnNlEg8KB3ZlcnNpb24YASABKAkSKQoJcmVzb3VyY2VzGAIgASgLMhYubW9uLnYxLkZsZWV0UmVzb3VyY2VzIs4BCg5GbGVldFJlc291cmNlcxINCgVhdF9tcxgBIAEoAxIQCghob3N0X2lkcxgCIAMoCRIUCgxsYXN0X3NlZW5fbXMYAyADKAMSCwoDY3B1GAQgAygBEg4KBm1lbW9yeRgFIAMoARIMCgRkaXNrGAYgAygBEhQKDG1vdW50X3BvaW50cxgHIAMoCRIMCgRsb2FkGAggAygBEg8KB21pc3NpbmcYCSADKAkSJQoHZGV0YWlscxgKIAEoCzIULm1vbi52MS5GbGVldERldGFpbHMihgEKDEZsZWV0RGV0YWlscxIPCgdkaXNrX2lvGAEgAygBEhIKCmZ1bGxfaW5fbXMYAiADKAESHAoUZmlsbGluZ19tb3VudF9wb2ludHMYAyADKAkSDwoHYm9vdF9tcxgEIAMoARIPCgdyZWJvb3RzGAUgAygBEhEKCWV4cG9ydGVycxgGIAMoCSI2ChJHZXRUaW1lbGluZVJlcXVlc3QSEAoIc3RhcnRfbXMYASABKAMSDgoGZW5kX21zGAIgASgDIpEBChNHZXRUaW1lbGluZVJlc3BvbnNlEiUKCGVwaXNvZGVzGAEgAygLMhMubW9uLnYxLkhvc3RFcGlzb2RlEhYKDmVwaXNvZGVzX3RvdGFsGAIgASgNEioKDWNvbmZpZ19ldmVudHMYAyADKAsyEy5tb24udjEuQ29uZmlnRXZlbnQSDwoHbWlzc2luZxgEIAMoCSJeCgtIb3N0RXBpc29kZRILCgNrZXkYASABKAkSIAoFc3RhdGUYAiABKA4yES5tb24udjEuSG9zdFN0YXRlEhAKCHN0YXJ0X21zGAMgASgDEg4KBmVuZF9tcxgEIAEoAyI7CgtDb25maWdFdmVudBIPCgd2ZXJzaW9uGAEgASgNEg0KBWF0X21zGAIgASgDEgwKBGtleXMYAyADKAkiKAoVTGlzdFJlamVjdGlvbnNSZXF1ZXN0Eg8KB2hvc3RfaWQYASABKAkiWwoWTGlzdFJlamVjdGlvbnNSZXNwb25zZRImCgZncm91cHMYASADKAsyFi5tb24udjEuUmVqZWN0aW9uR3JvdXASGQoRc2lsZW50X2Jyb2tlcl9pZHMYAiADKAki8wEKDlJlamVjdGlvbkdyb3VwEg8KB2hvc3RfaWQYASABKAkSHgoGcmVhc29uGAIgASgOMg4ubW9uLnYxLlJlYXNvbhIMCgRuYW1lGAMgASgJEg0KBWNvdW50GAQgASgEEhAKCGZpcnN0X21zGAUgASgDEg8KB2xhc3RfbXMYBiABKAMSDwoHbWVzc2FnZRgHIAEoCRINCgVjYXVzZRgIIAEoCRIQCghwcm90b2NvbBgJIAEoCRIPCgdhZGRyZXNzGAogASgJEg4KBmVmZmVjdBgLIAEoCRINCgV0aXRsZRgMIAEoCRIOCgZyZW1lZHkYDSABKAkywAIKDEZsZWV0U2VydmljZRI9CghHZXRGbGVldBIXLm1vbi52MS5HZXRGbGVldFJlcXVlc3QaGC5tb24udjEuR2V0RmxlZXRSZXNwb25zZRJYChFHZXRGbGVldFJlc291cmNlcxIgLm1vbi52MS5HZXRGbGVldFJlc291cmNlc1JlcXVlc3QaIS5tb24udjEuR2V0RmxlZXRSZXNvdXJjZXNSZXNwb25zZRJGCgtHZXRUaW1lbGluZRIaLm1vbi52MS5HZXRUaW1lbGluZVJlcXVlc3QaGy5tb24udjEuR2V0VGltZWxpbmVSZXNwb25zZRJPCg5MaXN0UmVqZWN0aW9ucxIdLm1vbi52MS5MaXN0UmVqZWN0aW9uc1JlcXVlc3QaHi5tb24udjEuTGlzdFJlamVjdGlvbnNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_host, file_mon_v1_monitor]);
+  fileDesc("ChJtb24vdjEvZmxlZXQucHJvdG8SBm1vbi52MSIoCg9HZXRGbGVldFJlcXVlc3QSFQoNa25vd25fdmVyc2lvbhgBIAEoCSJoChBHZXRGbGVldFJlc3BvbnNlEg8KB3ZlcnNpb24YASABKAkSIQoFaG9zdHMYAiABKAsyEi5tb24udjEuRmxlZXRIb3N0cxIgCgVhbGFybRgDIAEoCzIRLm1vbi52MS5Ib3N0QWxhcm0iuAMKCkZsZWV0SG9zdHMSDQoFdG90YWwYASABKA0SDAoEa2V5cxgCIAMoCRIhCgZzdGF0ZXMYAyADKA4yES5tb24udjEuSG9zdFN0YXRlEhAKCHNpbmNlX21zGAQgAygDEhYKDnJlYXNvbl9pbmRleGVzGAUgAygNEhkKEWxhYmVsX3NldF9pbmRleGVzGAYgAygNEhEKCWFkZHJlc3NlcxgHIAMoCRIUCgxzb3VyY2VfbWFza3MYCCADKA0SDwoHcmVhc29ucxgJIAMoCRImCgpsYWJlbF9zZXRzGAogAygLMhIubW9uLnYxLkhvc3RMYWJlbHMSOAoLbWFpbnRlbmFuY2UYCyADKAsyIy5tb24udjEuRmxlZXRIb3N0cy5NYWludGVuYW5jZUVudHJ5EiQKB291dGFnZXMYDCADKAsyEy5tb24udjEuRmxlZXRPdXRhZ2USFgoOYWdlbnRfdmVyc2lvbnMYDSADKAkaSwoQTWFpbnRlbmFuY2VFbnRyeRILCgNrZXkYASABKAkSJgoFdmFsdWUYAiABKAsyFy5tb24udjEuSG9zdE1haW50ZW5hbmNlOgI4ASJTCgtGbGVldE91dGFnZRIQCghzaW5jZV9tcxgBIAEoAxIMCgRrZXlzGAIgAygJEg4KBmNvbW1vbhgDIAEoCRIUCgxjb21tb25fY291bnQYBCABKA0idQoYR2V0RmxlZXRSZXNvdXJjZXNSZXF1ZXN0EhAKCHN0YXJ0X21zGAEgASgDEg4KBmVuZF9tcxgCIAEoAxIVCg1rbm93bl92ZXJzaW9uGAMgASgJEg8KB2RldGFpbHMYBCABKAgSDwoHaG9zdF9pZBgFIAEoCSJXChlHZXRGbGVldFJlc291cmNlc1Jlc3BvbnNlEg8KB3ZlcnNpb24YASABKAkSKQoJcmVzb3VyY2VzGAIgASgLMhYubW9uLnYxLkZsZWV0UmVzb3VyY2VzIs4BCg5GbGVldFJlc291cmNlcxINCgVhdF9tcxgBIAEoAxIQCghob3N0X2lkcxgCIAMoCRIUCgxsYXN0X3NlZW5fbXMYAyADKAMSCwoDY3B1GAQgAygBEg4KBm1lbW9yeRgFIAMoARIMCgRkaXNrGAYgAygBEhQKDG1vdW50X3BvaW50cxgHIAMoCRIMCgRsb2FkGAggAygBEg8KB21pc3NpbmcYCSADKAkSJQoHZGV0YWlscxgKIAEoCzIULm1vbi52MS5GbGVldERldGFpbHMihgEKDEZsZWV0RGV0YWlscxIPCgdkaXNrX2lvGAEgAygBEhIKCmZ1bGxfaW5fbXMYAiADKAESHAoUZmlsbGluZ19tb3VudF9wb2ludHMYAyADKAkSDwoHYm9vdF9tcxgEIAMoARIPCgdyZWJvb3RzGAUgAygBEhEKCWV4cG9ydGVycxgGIAMoCSJOChJHZXRUaW1lbGluZVJlcXVlc3QSEAoIc3RhcnRfbXMYASABKAMSDgoGZW5kX21zGAIgASgDEhYKDm9taXRzX2VwaXNvZGVzGAMgASgIIr8BChNHZXRUaW1lbGluZVJlc3BvbnNlEiUKCGVwaXNvZGVzGAEgAygLMhMubW9uLnYxLkhvc3RFcGlzb2RlEhYKDmVwaXNvZGVzX3RvdGFsGAIgASgNEioKDWNvbmZpZ19ldmVudHMYAyADKAsyEy5tb24udjEuQ29uZmlnRXZlbnQSDwoHbWlzc2luZxgEIAMoCRIsCg5jbHVzdGVyX2V2ZW50cxgFIAMoCzIULm1vbi52MS5DbHVzdGVyRXZlbnQigAEKDENsdXN0ZXJFdmVudBImCgRraW5kGAEgASgOMhgubW9uLnYxLkNsdXN0ZXJFdmVudEtpbmQSDQoFYXRfbXMYAiABKAMSDwoHc3ViamVjdBgDIAEoCRIQCghwcmV2aW91cxgEIAEoCRIWCg5pc19hcHByb3hpbWF0ZRgFIAEoCCJeCgtIb3N0RXBpc29kZRILCgNrZXkYASABKAkSIAoFc3RhdGUYAiABKA4yES5tb24udjEuSG9zdFN0YXRlEhAKCHN0YXJ0X21zGAMgASgDEg4KBmVuZF9tcxgEIAEoAyJLCgtDb25maWdFdmVudBIPCgd2ZXJzaW9uGAEgASgNEg0KBWF0X21zGAIgASgDEgwKBGtleXMYAyADKAkSDgoGYXV0aG9yGAQgASgJIigKFUxpc3RSZWplY3Rpb25zUmVxdWVzdBIPCgdob3N0X2lkGAEgASgJIlsKFkxpc3RSZWplY3Rpb25zUmVzcG9uc2USJgoGZ3JvdXBzGAEgAygLMhYubW9uLnYxLlJlamVjdGlvbkdyb3VwEhkKEXNpbGVudF9icm9rZXJfaWRzGAIgAygJIvMBCg5SZWplY3Rpb25Hcm91cBIPCgdob3N0X2lkGAEgASgJEh4KBnJlYXNvbhgCIAEoDjIOLm1vbi52MS5SZWFzb24SDAoEbmFtZRgDIAEoCRINCgVjb3VudBgEIAEoBBIQCghmaXJzdF9tcxgFIAEoAxIPCgdsYXN0X21zGAYgASgDEg8KB21lc3NhZ2UYByABKAkSDQoFY2F1c2UYCCABKAkSEAoIcHJvdG9jb2wYCSABKAkSDwoHYWRkcmVzcxgKIAEoCRIOCgZlZmZlY3QYCyABKAkSDQoFdGl0bGUYDCABKAkSDgoGcmVtZWR5GA0gASgJKucCChBDbHVzdGVyRXZlbnRLaW5kEiIKHkNMVVNURVJfRVZFTlRfS0lORF9VTlNQRUNJRklFRBAAEiUKIUNMVVNURVJfRVZFTlRfS0lORF9CUk9LRVJfU1RBUlRFRBABEiQKIENMVVNURVJfRVZFTlRfS0lORF9NRU1CRVJfSk9JTkVEEAISIgoeQ0xVU1RFUl9FVkVOVF9LSU5EX01FTUJFUl9MRUZUEAMSKQolQ0xVU1RFUl9FVkVOVF9LSU5EX01FTUJFUl9VTlJFQUNIQUJMRRAEEiYKIkNMVVNURVJfRVZFTlRfS0lORF9NRU1CRVJfUkVUVVJORUQQBRIlCiFDTFVTVEVSX0VWRU5UX0tJTkRfTEVBREVSX0VMRUNURUQQBhIlCiFDTFVTVEVSX0VWRU5UX0tJTkRfUkVESVNfRkFJTE9WRVIQBxIdChlDTFVTVEVSX0VWRU5UX0tJTkRfU0NBTEVEEAgywAIKDEZsZWV0U2VydmljZRI9CghHZXRGbGVldBIXLm1vbi52MS5HZXRGbGVldFJlcXVlc3QaGC5tb24udjEuR2V0RmxlZXRSZXNwb25zZRJYChFHZXRGbGVldFJlc291cmNlcxIgLm1vbi52MS5HZXRGbGVldFJlc291cmNlc1JlcXVlc3QaIS5tb24udjEuR2V0RmxlZXRSZXNvdXJjZXNSZXNwb25zZRJGCgtHZXRUaW1lbGluZRIaLm1vbi52MS5HZXRUaW1lbGluZVJlcXVlc3QaGy5tb24udjEuR2V0VGltZWxpbmVSZXNwb25zZRJPCg5MaXN0UmVqZWN0aW9ucxIdLm1vbi52MS5MaXN0UmVqZWN0aW9uc1JlcXVlc3QaHi5tb24udjEuTGlzdFJlamVjdGlvbnNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_host, file_mon_v1_monitor]);
 
 /**
  * A request for all hosts.
@@ -455,6 +455,13 @@ export type GetTimelineRequest = Message<"mon.v1.GetTimelineRequest"> & {
    * @generated from field: int64 end_ms = 2;
    */
   endMs: bigint;
+
+  /**
+   * Leaves out the periods of hosts, which take longest to read.
+   *
+   * @generated from field: bool omits_episodes = 3;
+   */
+  omitsEpisodes: boolean;
 };
 
 /**
@@ -497,6 +504,13 @@ export type GetTimelineResponse = Message<"mon.v1.GetTimelineResponse"> & {
    * @generated from field: repeated string missing = 4;
    */
   missing: string[];
+
+  /**
+   * The changes of the cluster in the last 31 days of the range, the latest first; at most 1,000.
+   *
+   * @generated from field: repeated mon.v1.ClusterEvent cluster_events = 5;
+   */
+  clusterEvents: ClusterEvent[];
 };
 
 /**
@@ -505,6 +519,55 @@ export type GetTimelineResponse = Message<"mon.v1.GetTimelineResponse"> & {
  */
 export const GetTimelineResponseSchema: GenMessage<GetTimelineResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_fleet, 9);
+
+/**
+ * A change of the cluster.
+ *
+ * @generated from message mon.v1.ClusterEvent
+ */
+export type ClusterEvent = Message<"mon.v1.ClusterEvent"> & {
+  /**
+   * The kind.
+   *
+   * @generated from field: mon.v1.ClusterEventKind kind = 1;
+   */
+  kind: ClusterEventKind;
+
+  /**
+   * The time, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 at_ms = 2;
+   */
+  atMs: bigint;
+
+  /**
+   * The broker, the new Redis primaries, or the new number of brokers.
+   *
+   * @generated from field: string subject = 3;
+   */
+  subject: string;
+
+  /**
+   * The previous leader, Redis primaries or number of brokers; empty for other kinds.
+   *
+   * @generated from field: string previous = 4;
+   */
+  previous: string;
+
+  /**
+   * Whether `at_ms` is the time at which the brokers first stored the new state, which they do once a minute.
+   *
+   * @generated from field: bool is_approximate = 5;
+   */
+  isApproximate: boolean;
+};
+
+/**
+ * Describes the message mon.v1.ClusterEvent.
+ * Use `create(ClusterEventSchema)` to create a new message.
+ */
+export const ClusterEventSchema: GenMessage<ClusterEvent> = /*@__PURE__*/
+  messageDesc(file_mon_v1_fleet, 10);
 
 /**
  * An uninterrupted period in which a host was degraded, suspect or down.
@@ -546,10 +609,10 @@ export type HostEpisode = Message<"mon.v1.HostEpisode"> & {
  * Use `create(HostEpisodeSchema)` to create a new message.
  */
 export const HostEpisodeSchema: GenMessage<HostEpisode> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 10);
+  messageDesc(file_mon_v1_fleet, 11);
 
 /**
- * A change of the configuration, without its values and its author, which only administrators may read.
+ * A change of the configuration, without its values, which only administrators may read.
  *
  * @generated from message mon.v1.ConfigEvent
  */
@@ -574,6 +637,13 @@ export type ConfigEvent = Message<"mon.v1.ConfigEvent"> & {
    * @generated from field: repeated string keys = 3;
    */
   keys: string[];
+
+  /**
+   * Who made it; empty if that is not known, and for callers other than administrators.
+   *
+   * @generated from field: string author = 4;
+   */
+  author: string;
 };
 
 /**
@@ -581,7 +651,7 @@ export type ConfigEvent = Message<"mon.v1.ConfigEvent"> & {
  * Use `create(ConfigEventSchema)` to create a new message.
  */
 export const ConfigEventSchema: GenMessage<ConfigEvent> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 11);
+  messageDesc(file_mon_v1_fleet, 12);
 
 /**
  * A request for recent rejections.
@@ -602,7 +672,7 @@ export type ListRejectionsRequest = Message<"mon.v1.ListRejectionsRequest"> & {
  * Use `create(ListRejectionsRequestSchema)` to create a new message.
  */
 export const ListRejectionsRequestSchema: GenMessage<ListRejectionsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 12);
+  messageDesc(file_mon_v1_fleet, 13);
 
 /**
  * Recent rejections.
@@ -630,7 +700,7 @@ export type ListRejectionsResponse = Message<"mon.v1.ListRejectionsResponse"> & 
  * Use `create(ListRejectionsResponseSchema)` to create a new message.
  */
 export const ListRejectionsResponseSchema: GenMessage<ListRejectionsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 13);
+  messageDesc(file_mon_v1_fleet, 14);
 
 /**
  * Rejections with the same sender, cause, protocol and metric. The sender is the host if that is known, and otherwise the address.
@@ -735,7 +805,90 @@ export type RejectionGroup = Message<"mon.v1.RejectionGroup"> & {
  * Use `create(RejectionGroupSchema)` to create a new message.
  */
 export const RejectionGroupSchema: GenMessage<RejectionGroup> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 14);
+  messageDesc(file_mon_v1_fleet, 15);
+
+/**
+ * The kind of a change of the cluster.
+ *
+ * @generated from enum mon.v1.ClusterEventKind
+ */
+export const ClusterEventKind = {
+  /**
+   * Unspecified.
+   *
+   * @generated from enum value: CLUSTER_EVENT_KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * The process of a broker has started.
+   *
+   * @generated from enum value: CLUSTER_EVENT_KIND_BROKER_STARTED = 1;
+   */
+  BROKER_STARTED: 1,
+
+  /**
+   * A broker has become a member.
+   *
+   * @generated from enum value: CLUSTER_EVENT_KIND_MEMBER_JOINED = 2;
+   */
+  MEMBER_JOINED: 2,
+
+  /**
+   * A member has left, or was removed.
+   *
+   * @generated from enum value: CLUSTER_EVENT_KIND_MEMBER_LEFT = 3;
+   */
+  MEMBER_LEFT: 3,
+
+  /**
+   * At least half of the running brokers cannot reach a member.
+   *
+   * @generated from enum value: CLUSTER_EVENT_KIND_MEMBER_UNREACHABLE = 4;
+   */
+  MEMBER_UNREACHABLE: 4,
+
+  /**
+   * A member can be reached again.
+   *
+   * @generated from enum value: CLUSTER_EVENT_KIND_MEMBER_RETURNED = 5;
+   */
+  MEMBER_RETURNED: 5,
+
+  /**
+   * A member has won an election.
+   *
+   * @generated from enum value: CLUSTER_EVENT_KIND_LEADER_ELECTED = 6;
+   */
+  LEADER_ELECTED: 6,
+
+  /**
+   * A Redis server has replaced a primary.
+   *
+   * @generated from enum value: CLUSTER_EVENT_KIND_REDIS_FAILOVER = 7;
+   */
+  REDIS_FAILOVER: 7,
+
+  /**
+   * The desired number of brokers has changed.
+   *
+   * @generated from enum value: CLUSTER_EVENT_KIND_SCALED = 8;
+   */
+  SCALED: 8,
+} as const;
+
+/**
+ * The kind of a change of the cluster.
+ *
+ * @generated from enum mon.v1.ClusterEventKind
+ */
+export type ClusterEventKind = (typeof ClusterEventKind)[keyof typeof ClusterEventKind] | UnknownEnum;
+
+/**
+ * Describes the enum mon.v1.ClusterEventKind.
+ */
+export const ClusterEventKindSchema: GenEnum<ClusterEventKind> = /*@__PURE__*/
+  enumDesc(file_mon_v1_fleet, 0);
 
 /**
  * Describes all hosts at once, for a console that searches, sorts and groups them itself. Lists of hosts are columns of equal
@@ -765,7 +918,7 @@ export const FleetService: GenService<{
     output: typeof GetFleetResourcesResponseSchema;
   },
   /**
-   * The periods in which hosts were not healthy, and the changes of the configuration, in a time range.
+   * The periods in which hosts were not healthy, and the changes of the configuration and of the cluster, in a time range.
    *
    * @generated from rpc mon.v1.FleetService.GetTimeline
    */
