@@ -45,9 +45,14 @@ export async function queryPromql(context: Context, query: string, options: Quer
   for (const warning of result.warnings) context.output.note(printable(warning));
   const isCount = isCounting(query);
   const { format, quiet } = context.settings;
-  if (range === undefined) await showOnce(context, async () => instantView(result, nowMs, isCount));
+  const { warnings } = result;
+  const show = (view: View): Promise<number> =>
+    showOnce(context, async () =>
+      warnings.length === 0 ? view : { ...view, document: { ...(view.document as object), warnings } },
+    );
+  if (range === undefined) await show(instantView(result, nowMs, isCount));
   else if (!quiet && (format === "jsonl" || format === "csv")) await writeLines(context, result);
-  else await showOnce(context, async () => overRange(result, range, options.points ?? false, isCount));
+  else await show(overRange(result, range, options.points ?? false, isCount));
   if (result.series.length === 0)
     for (const note of await metricSuggestions(context, metricsIn(parsed(query, times))))
       context.output.note(note);

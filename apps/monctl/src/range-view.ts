@@ -41,7 +41,7 @@ export function summaryNotes(summary: QuerySummary): string[] {
   if (summary.partial)
     notes.push(`the answer is partial: ${printable(summary.missing.join("; ")) || "data is missing"}`);
   if (summary.ageMs > 0) notes.push(`a replica answered, up to ${formatDuration(summary.ageMs)} behind`);
-  return notes;
+  return [...notes, ...summary.warnings.map(printable)];
 }
 
 /** Converts a query summary for JSON output. */
@@ -52,6 +52,7 @@ export function summaryDocument(summary: QuerySummary): Record<string, unknown> 
     partial: summary.partial,
     missing: summary.missing,
     ageMs: summary.ageMs,
+    ...(summary.warnings.length > 0 && { warnings: summary.warnings }),
   };
 }
 

@@ -33,3 +33,23 @@ it("lists the changes of a standalone broker, and its rules by the samples that 
       { name: "Misspelt", samplesRead: 0, unmatchedSelectors: ["qeueu"] },
     ]);
 });
+
+it("says that a recorded series has a gap, for a selector and for PromQL", async () => {
+  await using broker = await BrokerProcess.start({
+    args: ["--set", "alerts.everyMs=1s", "--set", "alerts.starterRules=false"],
+  });
+  const query = (...args: string[]) => runToEnd(["query", ...args, "--broker", broker.address]);
+  const apply = (expr: string) => {
+    const groups = [{ name: "own", rules: [{ record: "one:sum", expr }] }];
+    return broker.alerts.applyRules({ name: "own", text: JSON.stringify({ groups }) });
+  };
+  await apply("vector(1)");
+  await expect.poll(async () => (await query("count(one:sum)")).stdout, waiting).toMatch(/ 1 /);
+  // This query fails, because it gives two series the same labels.
+  await apply('label_replace(label_replace(vector(1), "a", "b", "", "") or vector(1), "a", "", "", "")');
+  const gap = "one:sum has a gap: its rule did not run from";
+  for (const text of ["one:sum", "sum(one:sum)"]) {
+    await expect.poll(async () => (await query(text)).stderr, waiting).toContain(gap);
+    expect(JSON.parse((await query(text, "--json")).stdout).warnings).toEqual([expect.stringContaining(gap)]);
+  }
+});

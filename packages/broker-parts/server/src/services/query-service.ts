@@ -170,12 +170,14 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, query: 
     throw new ConnectError(`aggregation: expected 0 to 9, got ${request.aggregation}`, Code.InvalidArgument);
   }
   const aggregation = aggregations[request.aggregation];
+  const startMs = Number(request.startMs);
+  const endMs = request.endMs === 0n ? clock.now() : Number(request.endMs);
   const slices = queryRange(
     view,
     {
       ...selection(request),
-      startMs: Number(request.startMs),
-      endMs: request.endMs === 0n ? clock.now() : Number(request.endMs),
+      startMs,
+      endMs,
       stepMs: Number(request.stepMs),
       ageMsMax: request.ageMsMax,
       ...(aggregation !== undefined && { aggregation }),
@@ -187,8 +189,13 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, query: 
     if (next.done) {
       const { series, samplesRead, missing, ageMs } = next.value;
       query.newMeter().countSamples(samplesRead);
+      const isComplete = missing.length + view.missing.size === 0;
+      const selector = isComplete ? rangeSelector(request, Math.ceil(endMs - startMs) + 1) : undefined;
+      const warnings =
+        selector === undefined ? [] : await deps.gapWarnings?.(selector, Math.floor(endMs), signal);
       yield create(QueryRangeResponseSchema, {
         summary: {
+          warnings: [...(warnings ?? [])],
           series,
           samplesRead: BigInt(samplesRead),
           ageMs,
@@ -221,6 +228,17 @@ function selection({ hosts, name, matchers }: SelectionMessage) {
     ...(name !== undefined && name !== "" && { name }),
     matchers: matchersOf(matchers),
   };
+}
+
+/** Returns a selection as a range selector of PromQL, or undefined if it does not name its metrics. */
+function rangeSelector({ name, matchers }: QueryRangeRequest, rangeMs: number): string | undefined {
+  const own = matchersOf(matchers).filter(({ label }) => label !== "__host__");
+  const isNamed = own.some(({ label, type }) => label === "__name__" && (type === "=" || type === "=~"));
+  if (name === "" && !isNamed) return undefined;
+  const conditions = own.map(
+    ({ label, type, value }) => `${JSON.stringify(label)}${type}${JSON.stringify(value)}`,
+  );
+  return `{${[...(isNamed ? [] : [JSON.stringify(name)]), ...conditions].join(",")}}[${rangeMs}ms]`;
 }
 
 /** Formats a selection for the list of queries. */
