@@ -54,8 +54,11 @@ it("refuses what it does not know, and changes nothing", () => {
   expect(() => fsm.apply([{ data: Buffer.from('{"version":2}') }])).toThrow("upgrade this broker");
 });
 
-it("gives the outcomes and fingerprints of commands that were written before", () => {
-  const url = new URL("fixtures/released/commands-1.log", import.meta.url);
+it.each([
+  ["commands-1.log", 30],
+  ["commands-15.log", 3],
+])("gives the outcomes and fingerprints of %s, which was written before", (name, count) => {
+  const url = new URL(`fixtures/released/${name}`, import.meta.url);
   const fsm = new AlertsFsm();
   const lines = readFileSync(url, "utf8").trimEnd().split("\n");
   for (const line of lines) {
@@ -63,5 +66,5 @@ it("gives the outcomes and fingerprints of commands that were written before", (
     const [got] = fsm.apply([{ data: Buffer.from(command.join(" ")) }]);
     expect([fsm.hash(), got!.ok ? "ok" : "refused"]).toEqual([hash, outcome]);
   }
-  expect(lines.length).toBeGreaterThan(30);
+  expect(lines.length).toBeGreaterThan(count);
 });
