@@ -79,7 +79,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
       const { facts } = configuration;
       return {
         refusal: accessProblem() ?? refusal() ?? replication?.problem,
-        clock: { offset: clockProblem(), doubt: clockCheck.problem },
+        clock: { offset: clockProblem(), doubt: clockCheck.doubt },
         hostListProblems: hosts.watch.listProblems,
         silence: hosts.watch.silence,
         ruleProblems: alerts.problems,

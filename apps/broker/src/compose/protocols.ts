@@ -38,7 +38,12 @@ export function composeProtocols(context: Context, core: Core): Protocols {
   const senders = new Senders();
   const foreign: ProtocolOptions = {
     rules: foreignRules,
-    judgeOf: (address) => core.time.clockCheck.judgeOf(senders.of(address, undefined), address),
+    // These protocols do not name the sender's machine, so another address may still be a container on this one.
+    judgeOf: (address) =>
+      core.time.clockCheck.judgeOf(
+        senders.of(address, undefined) === "same machine" ? "same machine" : "unverified",
+        address,
+      ),
   };
   const activity = {
     remote_write: createProtocolWrites("remote_write", intake, foreign),

@@ -112,8 +112,8 @@ export const FINDING_PHRASES: Readonly<Record<string, string>> = {
   "if it is wrong, set it, and have NTP keep it right": "如果不准，请校正并使用 NTP 保持同步",
   "this clock is # s from the median of the other brokers'": "本机时钟与其他 Broker 的中位数相差 $1 秒",
   "this clock is # s from the store's": "本机时钟与存储的时钟相差 $1 秒",
-  "this clock is <> ahead of the last known time: no data is deleted by it until reports of other machines agree with it, or the broker has run for 24 hours":
-    "本机时钟比上次已知的时间快 $1：在其他机器的上报与之一致或 Broker 运行满 24 小时之前，不会据此删除数据",
+  "this clock is <> ahead of the last known time: no data is deleted by it until agents on other machines agree with it, or the broker has run for 24 hours":
+    "本机时钟比上次已知的时间快 $1：在其他机器上的 Agent 与之一致或 Broker 运行满 24 小时之前，不会据此删除数据",
   "this clock is <> behind: reports that are too new for it are refused until it is right":
     "本机时钟慢了 $1：校正之前，时间过新的上报会被拒绝",
   "the certificate of {} has expired": "$1 的证书已过期",

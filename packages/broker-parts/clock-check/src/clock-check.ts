@@ -23,7 +23,9 @@ export interface ClockCheckDeps {
 }
 
 /** The state of the clock, with a readable message if it is wrong. */
-type Verdict = { readonly is: "right" } | { readonly is: "ahead" | "behind"; readonly problem: string };
+type Verdict =
+  | { readonly is: "right" }
+  | { readonly is: "ahead" | "behind"; readonly problem: string; readonly isPlausible?: boolean };
 
 const minute = 60_000;
 const hour = 60 * minute;
@@ -79,6 +81,15 @@ export class ClockCheck {
     return verdict.is === "right" ? undefined : verdict.problem;
   }
 
+  /**
+   * Like {@link problem}, but undefined once all that is known speaks for the clock. Operators then have nothing to do, although no data is
+   * deleted yet.
+   */
+  get doubt(): string | undefined {
+    const verdict = this.#check();
+    return verdict.is === "right" || verdict.isPlausible === true ? undefined : verdict.problem;
+  }
+
   /** Whether the clock may be ahead, so that data may be newer than it seems. */
   get isAhead(): boolean {
     return this.#check().is === "ahead";
@@ -130,13 +141,15 @@ export class ClockCheck {
   }
 
   /** Checks a clock that is far ahead of the last known time. */
-  #afterJump(jumpMs: number, atMs: number, { agree, earlier }: ClockVotes): Verdict {
+  #afterJump(jumpMs: number, atMs: number, { agree, isVerified, earlier }: ClockVotes): Verdict {
     const isConfirmed = agree > earlier;
     // The waiting time starts again while other machines contradict the clock.
     if (earlier > 0 && !isConfirmed) this.#doubtedSinceMs = atMs;
-    if (this.#doubtedMs(atMs) >= trustedAfterMs[isConfirmed ? "confirmed" : "alone"]) return right;
-    const problem = `this clock is ${lengthOfTime(jumpMs)} ahead of the last known time: no data is deleted by it until reports of other machines agree with it, or the broker has run for 24 hours`;
-    return { is: "ahead", problem };
+    const isPlausible = isConfirmed && this.#doubtedMs(atMs) >= trustedAfterMs.confirmed;
+    // A sender that shares this machine's clock would confirm any jump, and all data would then expire.
+    if ((isPlausible && isVerified) || this.#doubtedMs(atMs) >= trustedAfterMs.alone) return right;
+    const problem = `this clock is ${lengthOfTime(jumpMs)} ahead of the last known time: no data is deleted by it until agents on other machines agree with it, or the broker has run for 24 hours`;
+    return { is: "ahead", problem, isPlausible };
   }
 
   /**

@@ -1,11 +1,16 @@
 import { LRUCache } from "lru-cache";
 
-/** Where a report comes from. A program on the broker's machine shares its clock, so it is no independent evidence. */
-export type Sender = "same machine" | "elsewhere";
+/**
+ * Where a report comes from. A program on the broker's machine shares its clock, so it is no independent evidence. An `unverified` sender
+ * has another address, but may run in a container on this machine.
+ */
+export type Sender = "same machine" | "elsewhere" | "unverified";
 
 /** How many of the last reports of other machines agree with a clock, and how many are later or earlier. */
 export interface ClockVotes {
   readonly agree: number;
+  /** Whether a sender that agrees is known to run on another machine. */
+  readonly isVerified: boolean;
   readonly later: number;
   readonly earlier: number;
   /** How far the latest report is ahead of the clock, in milliseconds. */
@@ -16,6 +21,7 @@ export interface ClockVotes {
 interface ReportTime {
   readonly leadMs: number;
   readonly atMs: number;
+  readonly sender: Sender;
 }
 
 /** Maximum number of hosts that are tracked, and how long a report counts as a vote, in milliseconds. */
@@ -34,7 +40,7 @@ export class ReportTimes {
   #own: ReportTime | undefined;
 
   add(sender: Sender, hostId: string, timestampMs: number, atMs: number): void {
-    const time = { leadMs: timestampMs - atMs, atMs };
+    const time = { leadMs: timestampMs - atMs, atMs, sender };
     if (sender === "same machine") {
       this.#own = time;
       return;
@@ -44,13 +50,16 @@ export class ReportTimes {
 
   /** Compares a clock with other machines. @param toleranceMs - how far clocks may be apart */
   votesOn(leadMs: number, atMs: number, toleranceMs: number): ClockVotes {
-    const votes = { agree: 0, later: 0, earlier: 0, laterMs: 0 };
+    const votes = { agree: 0, isVerified: false, later: 0, earlier: 0, laterMs: 0 };
     for (const time of this.#others.values()) {
       if (atMs - time.atMs > countsMs) continue;
       const laterMs = time.leadMs - leadMs;
       if (laterMs > toleranceMs) votes.later++;
       else if (laterMs < -delayMsMax) votes.earlier++;
-      else votes.agree++;
+      else {
+        votes.agree++;
+        votes.isVerified ||= time.sender === "elsewhere";
+      }
       votes.laterMs = Math.max(votes.laterMs, laterMs);
     }
     return votes;

@@ -228,15 +228,19 @@ describe("a clock that is behind", () => {
   });
 });
 
-it("a sender that forwards many hosts confirms the clock after a long shutdown, but has only one vote", () => {
+it("a sender that forwards many hosts ends the doubt after a long shutdown, but has only one vote, and releases no deletion", () => {
   const machine = new Machine();
   const forward = (): void => {
     for (let i = 0; i < 200; i++)
-      machine.check.judgeOf("elsewhere", "prometheus").heard(`host-${i}`, machine.clockMs);
+      machine.check.judgeOf("unverified", "prometheus").heard(`host-${i}`, machine.clockMs);
   };
   machine.restart(3 * day);
   forward();
+  expect(machine.check.doubt).toContain("3 days ahead");
   machine.run(6 * minute);
+  // It may run in a container on this machine, with the same wrong clock.
+  expect([machine.check.doubt, machine.check.isAhead]).toEqual([undefined, true]);
+  machine.run(day);
   machine.expectRight();
 
   machine.restart(0, machine.clockMs + 30 * day);
