@@ -20,6 +20,60 @@ export interface PublicName {
  * @param folders - the libraries, as absolute paths
  */
 export function publicNames(folders: readonly string[]): PublicName[] {
+  const { checker, exported } = exportsOf(folders);
+  const needed = new Set(exported.filter(({ name, shown }) => shown.has(name)).map(({ target }) => target));
+  // The loop also visits the symbols that it adds.
+  for (const symbol of needed)
+    for (const declaration of symbol.declarations ?? [])
+      if (!declaration.getSourceFile().fileName.includes("/node_modules/"))
+        for (const name of typeNamesIn(declaration)) {
+          const found = checker.getSymbolAtLocation(name);
+          if (found !== undefined) needed.add(targetOf(checker, found));
+        }
+  return exported.map(({ from, name, shown, target }): PublicName => {
+    if (target.declarations?.[0]?.getSourceFile().fileName.includes("/src/gen/"))
+      return { from, name, reason: "generated" };
+    return { from, name, reason: shown.has(name) ? "documented" : needed.has(target) ? "needed" : undefined };
+  });
+}
+
+/**
+ * Lists the types that a documented function, or a documented member of a class or an interface, has in its signature, and that no
+ * library exports. A program that returns such a type does not compile with `declaration`.
+ */
+export function hiddenTypes(folders: readonly string[]): string[] {
+  const { checker, exported } = exportsOf(folders);
+  const visible = new Set(exported.map(({ target }) => target));
+  const hidden = new Set<string>();
+  for (const { from, name, shown, target } of exported.filter(({ name, shown }) => shown.has(name)))
+    for (const declaration of target.declarations ?? [])
+      for (const node of signaturesOf(declaration, shown).flatMap((one) => [...typeNamesIn(one)])) {
+        const found = checker.getSymbolAtLocation(node);
+        const type = found && targetOf(checker, found);
+        const file = type?.declarations?.[0]?.getSourceFile().fileName ?? "/node_modules/";
+        if (file.includes("/node_modules/") || type!.flags & ts.SymbolFlags.TypeParameter) continue;
+        if (!visible.has(type!)) hidden.add(`${from}: ${type!.name}, which ${name} needs`);
+      }
+  return [...hidden];
+}
+
+function signaturesOf(declaration: ts.Node, shown: ReadonlySet<string>): ts.Node[] {
+  if (ts.isFunctionDeclaration(declaration)) return [declaration];
+  if (!ts.isClassDeclaration(declaration) && !ts.isInterfaceDeclaration(declaration)) return [];
+  return [...declaration.members].filter(
+    ({ name }) => name !== undefined && ts.isIdentifier(name) && shown.has(name.text),
+  );
+}
+
+interface Export {
+  readonly from: string;
+  readonly name: string;
+  /** The names in the library's README. */
+  readonly shown: ReadonlySet<string>;
+  readonly target: ts.Symbol;
+}
+
+function exportsOf(folders: readonly string[]): { checker: ts.TypeChecker; exported: Export[] } {
   const entries = folders.flatMap((folder) => {
     const manifest = readManifest(folder);
     const shown = wordsInCode(fs.readFileSync(path.join(folder, "README.md"), "utf8"));
@@ -38,24 +92,11 @@ export function publicNames(folders: readonly string[]): PublicName[] {
     checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!).map((symbol) => ({
       from,
       name: symbol.name,
-      isDocumented: shown.has(symbol.name),
+      shown,
       target: targetOf(checker, symbol),
     })),
   );
-  const needed = new Set(exported.filter(({ isDocumented }) => isDocumented).map(({ target }) => target));
-  // The loop also visits the symbols that it adds.
-  for (const symbol of needed)
-    for (const declaration of symbol.declarations ?? [])
-      if (!declaration.getSourceFile().fileName.includes("/node_modules/"))
-        for (const name of typeNamesIn(declaration)) {
-          const found = checker.getSymbolAtLocation(name);
-          if (found !== undefined) needed.add(targetOf(checker, found));
-        }
-  return exported.map(({ from, name, isDocumented, target }): PublicName => {
-    if (target.declarations?.[0]?.getSourceFile().fileName.includes("/src/gen/"))
-      return { from, name, reason: "generated" };
-    return { from, name, reason: isDocumented ? "documented" : needed.has(target) ? "needed" : undefined };
-  });
+  return { checker, exported };
 }
 
 /** Returns the identifiers in a page's code blocks and code spans. */

@@ -2,7 +2,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { publicLibraryFolders } from "../build/workspaces.mjs";
-import { publicNames } from "../checks/public-names.ts";
+import { hiddenTypes, publicNames } from "../checks/public-names.ts";
 import { TempDirectory } from "../harness/temp-directory.ts";
 import { root } from "../setup.mjs";
 
@@ -15,6 +15,10 @@ test("each public name is in its README, or is a type that a documented name nee
     .filter(({ reason }) => reason === undefined)
     .map(({ from, name }) => `${from}: ${name}`);
   expect(stray, "document these names, or move them to src/internal.ts").toEqual([]);
+});
+
+test("the types in a documented signature can be imported", { timeout: 60_000 }, () => {
+  expect(hiddenTypes(publicLibraryFolders(root).map((folder) => path.join(root, folder)))).toEqual([]);
 });
 
 test("code, private members and prose do not make a name public", async () => {

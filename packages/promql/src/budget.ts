@@ -1,4 +1,4 @@
-import type { MemoryAccount } from "@mon/store/internal";
+import type { MemoryAccount } from "@mon/store";
 import { PromqlError } from "./errors.ts";
 import { ArrayPool } from "./window/array-pool.ts";
 

@@ -5,8 +5,11 @@
  * @packageDocumentation
  */
 
+export type { MemoryAccount, Reduction } from "@mon/store";
+export type { Position } from "./errors.ts";
 export { PromqlError, type PromqlErrorCode } from "./errors.ts";
 export type { QueryRange } from "./evaluate/grid.ts";
+export type { QueryNotes, QueryValue } from "./evaluate/query.ts";
 export {
   type QueryOptions,
   type QueryResult,
@@ -17,7 +20,8 @@ export {
 } from "./evaluate/query.ts";
 export { Labels } from "./labels.ts";
 export { mergeSeries } from "./merge-series.ts";
-export type { SelectRequest, SeriesSamples, SeriesSource } from "./source.ts";
+export type { SelectEstimate, SelectRequest, SeriesSamples, SeriesSource } from "./source.ts";
+export type { QueryTimes } from "./syntax/duration-expression.ts";
 export type { Expression, LabelMatcher } from "./syntax/expression.ts";
 export { format } from "./syntax/format.ts";
 export { parse } from "./syntax/parse.ts";

@@ -1,4 +1,4 @@
-import type { MemoryAccount, Reduction } from "@mon/store/internal";
+import type { MemoryAccount, Reduction } from "@mon/store";
 import type { HistogramRun } from "./histogram/run.ts";
 import type { Labels } from "./labels.ts";
 import type { LabelMatcher } from "./syntax/expression.ts";

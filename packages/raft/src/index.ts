@@ -8,14 +8,17 @@
  * @packageDocumentation
  */
 
-export type { ConfChange } from "./conf-change.ts";
+export type { ConfChange, ConfChangeStep } from "./conf-change.ts";
 export type { ConfState } from "./conf-state.ts";
+export type { ConfAt } from "./core/conf-history.ts";
 export { RawNode } from "./core/raw-node.ts";
 export type { RoleName } from "./core/role.ts";
 export type { Status } from "./core/status.ts";
-export type { Entry, NodeId } from "./entry.ts";
+export type { Entry, LogIndex, NodeId, Term } from "./entry.ts";
+export type { ChangeRefusalReason } from "./errors.ts";
 export { RaftError, type RaftErrorCode } from "./errors.ts";
 export type { FSM, FsmSnapshot } from "./fsm.ts";
+export type { LogImage } from "./memory/log-image.ts";
 export { MemoryLogStore } from "./memory/memory-log-store.ts";
 export { MemoryNetwork } from "./memory/memory-network.ts";
 export { MemorySnapshotStore } from "./memory/memory-snapshot-store.ts";
@@ -28,6 +31,7 @@ export { FsmParts } from "./node/fsm-parts.ts";
 export type { RaftMetrics } from "./node/metrics.ts";
 export type { RaftNodeOptions } from "./node/options.ts";
 export type { Applied } from "./node/pending-proposals.ts";
+export type { RaftNodeState } from "./node/raft-node.ts";
 export { type CallOptions, RaftNode, type RaftNodeConfig } from "./node/raft-node.ts";
 export type { RaftNodeDeps } from "./node/raft-node-deps.ts";
 export {
@@ -37,6 +41,7 @@ export {
   type SessionResult,
   withSessions,
 } from "./node/sessions.ts";
+export type { RaftSupervisorEvents } from "./node/supervisor.ts";
 export { RaftSupervisor, type RaftSupervisorOptions } from "./node/supervisor.ts";
 export { systemClock } from "./node/system-clock.ts";
 export type { Random } from "./random.ts";

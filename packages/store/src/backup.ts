@@ -8,6 +8,7 @@
  */
 
 export { BackupError } from "./backup/backup-error.ts";
+export type { Pieces } from "./backup/byte-source.ts";
 export { type BackupSource, type CreateBackupOptions, createBackup } from "./backup/create-backup.ts";
 export { verifyBackup } from "./backup/read-backup.ts";
 export type { ReadBackupOptions } from "./backup/read-records.ts";
@@ -17,4 +18,4 @@ export {
   type RestoreTarget,
   restoreBackup,
 } from "./backup/restore-backup.ts";
-export type { BackupSummary } from "./backup/summary.ts";
+export type { BackupCounts, BackupSummary } from "./backup/summary.ts";

@@ -28,7 +28,7 @@ export function deleteClaims(subject: Subject): void {
   ): void =>
     it(title, async ({ skip }) => {
       const { store } = subject;
-      if (!canDelete(store)) return skip();
+      if (!canDelete(store)) return skip("the store does not delete samples");
       await test(store);
     });
 

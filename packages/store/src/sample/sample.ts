@@ -33,7 +33,7 @@ export interface Sample extends Series {
   readonly value: number;
   /** The exact bits of a NaN value, which JavaScript does not preserve in a number. By default they are those of `NaN`. */
   readonly nan?: ValueBits;
-  /** See {@link SampleFlag}; an unsigned 32-bit integer. */
+  /** An unsigned 32-bit integer. Bit 0 marks a value outside the plausible range of its metric, and other bits are kept. */
   readonly flags: number;
 }
 
