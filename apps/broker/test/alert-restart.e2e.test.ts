@@ -40,3 +40,17 @@ it.concurrent.each(["embedded", "packed", "plain"])(
     expect(await onlyEntry(second, "alerts", "alerts")).toMatchObject({ state: "pending", activeAt });
   },
 );
+
+it("status names an invalid rule file before the first evaluation", async () => {
+  await using temp = await TempDirectory.create();
+  const rules = join(temp.path, "rules.yaml");
+  await writeFile(rules, "groups: []\n", "utf16le");
+  const args = [`alerts.ruleFiles=["${rules}"]`, "alerts.everyMs=10m"].flatMap((setting) => [
+    "--set",
+    setting,
+  ]);
+  await using broker = await BrokerProcess.start({ args });
+  await expect
+    .poll(async () => (await fetch(`${broker.httpUrl}/readyz`)).text(), waiting)
+    .toContain("none of its rules is in force");
+});

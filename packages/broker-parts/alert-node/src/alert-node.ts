@@ -83,7 +83,7 @@ export interface AlertNodeDeps
 
 /**
  * The delay from startup to the first evaluation, in evaluation intervals. It gives senders time to reconnect, and leaves
- * the CPU to the broker while it joins its cluster. Until then the rules are loaded only when a caller asks for them.
+ * the CPU to the broker while it joins its cluster. Without rule files, the rules are until then loaded only for a caller.
  * A restarted member skips the rest of the delay once it has caught up with a cluster that evaluates rules.
  */
 const startIntervals = { ownRules: 1, starterRules: 4 } as const;
@@ -224,11 +224,12 @@ export class AlertNode {
 
   async start(): Promise<void> {
     const { clock, cluster } = this.#deps;
-    // The file is loaded at once, so that there is a valid version to keep if it is edited during the startup delay.
+    // Files are loaded at once, so that status names their faults, and there is a valid version to keep if one is edited during the startup delay.
     if (this.#config.alertmanagerConfig !== undefined) await this.#loadNotifier();
     this.#coordinator.start();
     this.#evaluateLater(clock.now());
-    if (this.#notifier?.posted.table.revision) void this.#loaded();
+    if (this.#effectiveConfig().ruleFiles.length > 0 || this.#notifier?.posted.table.revision)
+      void this.#loaded();
     // In a cluster, another broker has taken over the alerts meanwhile.
     if (cluster === undefined && this.#deps.isRestart)
       this.#resuming = clock.setTimeout(() => void this.#resumeDeliveries(), this.#config.everyMs);
