@@ -101,6 +101,7 @@ describe("enums", () => {
       "BrokerState",
       "ChangeKind",
       "CheckStatus",
+      "ClusterEventKind",
       "ConflictCheck",
       "Durability",
       "EvaluatorState",

@@ -21,7 +21,7 @@ export class Senders {
    *
    * @param bootId - the sender's boot id. The address alone does not identify a sender in a container
    */
-  of(address: string, bootId: string | undefined): Sender {
+  of(address: string, bootId: string | undefined): Exclude<Sender, "unverified"> {
     const isHere = bootId !== undefined && bootId === this.#bootId;
     const plain = address.replace(/^::ffff:(?=\d+\.)/, "");
     return isHere || isLoopback(plain) || this.#isOwn(plain) ? "same machine" : "elsewhere";
