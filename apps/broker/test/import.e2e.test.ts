@@ -178,6 +178,17 @@ describe.each(["level", "packed", "plain"])("an import into the store %s", (kind
     expect(await post(broker, body, headers)).toEqual({ status, text: expect.stringContaining(problem) });
   });
 
+  it.each([
+    ["", Buffer.from(lineOf({ __name__: "a" }, [nowMs]), "utf16le")],
+    ["/prometheus", Buffer.from("a 1\n", "utf16le")],
+    ["/prometheus", Buffer.from('a{b="é"} 1\n', "latin1")],
+  ])("names another encoding as the likely cause (%#)", async (path, body) => {
+    expect(await post(broker, body, {}, path)).toEqual({
+      status: 400,
+      text: expect.stringContaining("send it as UTF-8"),
+    });
+  });
+
   it("answers a line of 400 MiB with its number, in bounded memory", async () => {
     const before = broker.residentBytesMax;
     const sending = request(`${broker.httpUrl}/api/v1/import`, { method: "POST" });

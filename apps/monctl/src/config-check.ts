@@ -10,6 +10,7 @@ import {
 import { InvalidInputError, isInvalidDocument } from "@mon/base/internal";
 import {
   type ConfigSection,
+  EncodingError,
   type Finding,
   hasPrometheusRule,
   pemOf,
@@ -178,7 +179,10 @@ function checkRules(files: readonly string[], field: string, replaced: ReplacedS
     try {
       text = textOf(readFileSync(file));
     } catch (error) {
-      findings.push({ kind: "warning", field, message: `cannot read ${file}: ${(error as Error).message}` });
+      const message = `cannot read ${file}: ${(error as Error).message}`;
+      // A file may be missing or unreadable only here, but a broker would refuse its encoding too.
+      if (error instanceof EncodingError) errors.push(message);
+      else findings.push({ kind: "warning", field, message });
       continue;
     }
     const { groups, problems } = parseRuleFile(text);

@@ -74,6 +74,11 @@ it.each([
     { "a.yml": manifest("Service") + manifest("ServiceMonitor") },
     /ServiceMonitor .* kubernetes_sd_configs/,
   ],
+  [
+    "a rule file in UTF-16",
+    { "a.yml": prometheus, "app.rules": "g\0r\0" },
+    /error .*app\.rules: expected UTF-8/,
+  ],
   ["an empty List", { "a.yml": "apiVersion: v1\nkind: List\nitems: []" }, /Kubernetes List without rules/],
   ["an invalid template", { "a.yml": alertmanager, "a.tmpl": "{{ if }" }, /error .*a\.tmpl/],
   ["an unknown receiver", { "a.yml": "route: { receiver: ops }" }, /error +route/],

@@ -323,7 +323,8 @@ export const FINDING_PHRASES: Readonly<Record<string, string>> = {
   "restart [], or cancel the change with `monctl ring abort`":
     "请重启 $1；也可以用 `monctl ring abort` 取消变更",
   "broker [] is older than version {}|brokers [] are older than version {}": "Broker $1 的版本低于 $2",
-  "brokers one minor version apart work together": "相差一个次版本的 Broker 可以协同工作",
+  "brokers work together only if they are at most one minor version apart":
+    "Broker 之间最多相差一个次版本才能协同工作",
   "upgrade it|upgrade them": "请将其升级",
   "broker {} is impaired, because <>": "Broker $1 无法正常工作，因为$2",
   "other brokers do its work where they can": "其他 Broker 会尽量代替它工作",

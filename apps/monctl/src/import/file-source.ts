@@ -163,6 +163,6 @@ function formatOf(name: string, head: string): FileFormat {
 /** Rethrows malformed input as a usage error that names the file. */
 function rethrow(file: InputFile, error: unknown): never {
   if (!(error instanceof MalformedInput)) throw error;
-  const remedy = /\b(not|in) UTF-8/.test(error.message) ? `; ${encodingRemedy}` : "";
+  const remedy = error.suggestsEncoding ? `; ${encodingRemedy}` : "";
   throw new MonctlError("MONCTL_USAGE", `${file.name}: ${error.message}${remedy}`, { cause: error });
 }

@@ -74,7 +74,7 @@ export async function openInput(
 
 /** The end of every error about the encoding of an imported file. */
 export const encodingRemedy =
-  "the file probably has another encoding: name it with --encoding, such as utf-16le, gbk or windows-1252, or save the file as UTF-8";
+  "the file probably has another encoding: name it with --encoding, such as utf-16le, utf-16be, gbk or windows-1252, or save the file as UTF-8";
 
 /**
  * Yields the content of a file as UTF-8. Compression is recognised by the first bytes. Without an encoding the bytes pass

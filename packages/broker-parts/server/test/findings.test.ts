@@ -268,7 +268,7 @@ describe("findings", () => {
         ],
       }),
       [
-        "notice: brokers c and b are older than version 1.10.0: brokers one minor version apart work together",
+        "notice: brokers c and b are older than version 1.10.0: brokers work together only if they are at most one minor version apart",
       ],
     ],
     [

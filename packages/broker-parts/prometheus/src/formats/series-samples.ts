@@ -43,6 +43,11 @@ export function sampleCountOf({ values, histograms }: SeriesSamples): number {
 /** The input of an import is malformed. The message says where, and what was expected. */
 export class MalformedInput extends Error {
   override readonly name = "MalformedInput";
+
+  /** Whether text in another encoding is the likely cause. UTF-16 shows as NULs in the quoted input. */
+  get suggestsEncoding(): boolean {
+    return /\b(not|in) UTF-8|\\u0000/.test(this.message) || this.message.includes("\0");
+  }
 }
 
 /** The name of a series' metric; empty if it has none. */

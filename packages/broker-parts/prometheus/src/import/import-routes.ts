@@ -126,7 +126,12 @@ interface Failure {
 
 /** Converts an error to an HTTP status and a message. Internal errors are rethrown. */
 function failureOf(error: unknown): Failure {
-  if (error instanceof MalformedInput) return { status: 400, message: error.message };
+  if (error instanceof MalformedInput) {
+    const remedy = error.suggestsEncoding
+      ? "; the body probably has another encoding, such as UTF-16 or GBK: send it as UTF-8"
+      : "";
+    return { status: 400, message: error.message.replaceAll("\0", "\\u0000") + remedy };
+  }
   if (error instanceof Refusal) return error;
   if (error instanceof ConnectError)
     return { status: statuses[error.code] ?? 503, message: error.rawMessage };

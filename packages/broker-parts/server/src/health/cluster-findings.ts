@@ -199,7 +199,7 @@ const versions: Check = ({ members }) => {
   const ids = older.flatMap((version) => byVersion.get(version)!.map(({ nodeId }) => nodeId));
   return about("versions_differ", "notice", ids, {
     summary: `${brokersText(ids)} ${ids.length === 1 ? "is" : "are"} older than version ${newest}`,
-    meaning: "brokers one minor version apart work together",
+    meaning: "brokers work together only if they are at most one minor version apart",
     remedy: `upgrade ${ids.length === 1 ? "it" : "them"}`,
   });
 };
