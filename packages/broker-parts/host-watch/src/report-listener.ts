@@ -122,8 +122,10 @@ export class ReportListener {
   received(reports: readonly Fragment[], link?: SenderLink): void {
     const atMs = this.#deps.now();
     const monotonicMs = this.#deps.monotonicNow();
-    const only = reports.every(({ hostId }) => hostId === reports[0]!.hostId) ? reports[0] : undefined;
-    const channel = link && this.senders.channelOf(link, only && this.#hosts.get(only.hostId)?.route);
+    const first = reports[0];
+    const hasSeveralHosts = reports.some(({ hostId }) => hostId !== first?.hostId);
+    const channel =
+      link && this.senders.channelOf(link, first && this.#hosts.get(first.hostId)?.route, hasSeveralHosts);
     let mate: Route | undefined;
     for (const report of reports) {
       const { timestampMs } = report;

@@ -121,3 +121,28 @@ describe.each(transports)(
     });
   },
 );
+
+describe.each([1, 3])("behind a load balancer that pools its connections to %i brokers", (brokers) => {
+  it.each([
+    ["programs", 0, { program: "vmagent" }, {}, "vmagent at 127.0.0.1"],
+    ["programs", 4_500, { program: "vmagent" }, {}, "vmagent at 127.0.0.1"],
+    ["labels", 0, { labels: { site: "east" } }, { labels: { site: "west" } }, `${name} (site=east)`],
+    ["labels", 4_500, { labels: { site: "east" } }, {}, `${name} (site=east)`],
+    ["requests", 4_500, { isScraper: true }, { isScraper: true }, name],
+  ])(
+    "senders are told apart by their %s, with batches of %i ms",
+    async (_by, batchMs, ofEast, ofWest, late) => {
+      const east = Object.assign(new Sender("east", 10), ofEast);
+      const west = Object.assign(new Sender("west", 10), ofWest);
+      await using world = new SenderWorld({ brokers, keepsAlive: false, isPooled: true, batchMs }, [
+        east,
+        west,
+      ]);
+      await world.pass(4 * minute);
+      east.state = "stopped";
+      west.dead.add("west-3");
+      await world.pass(100_000);
+      expect([world.down, world.lateSenders]).toEqual([["west-3"], [`${late}: 10`]]);
+    },
+  );
+});

@@ -16,6 +16,8 @@ export interface SenderLink {
   readonly connection: object | undefined;
   /** Whether the call lasts as long as its sender is connected. */
   readonly isStream?: boolean;
+  /** Whether the protocol is that of scrapers, which report a dead host with an `up` of 0. */
+  readonly isScraper?: boolean;
 }
 
 /** A sender, and how its samples are compared with those that are stored for the same timestamps. */

@@ -91,7 +91,11 @@ export class Caller {
     const origin = prefixOf(headers["x-forwarded-for"], /,/);
     const program = prefixOf(headers["user-agent"], /[/(]/) || "a sender";
     const address = origin || this.address.replace(/^::ffff:/, "");
-    this.#link = { name: `${program} at ${address}`, connection: origin === "" ? connection : undefined };
+    this.#link = {
+      name: `${program} at ${address}`,
+      connection: origin === "" ? connection : undefined,
+      isScraper: this.#operation === "POST /api/v1/write",
+    };
     return this.#link;
   }
 

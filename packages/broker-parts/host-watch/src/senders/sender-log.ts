@@ -53,6 +53,18 @@ class Channel {
     this.name = name;
   }
 
+  /** Whether a call seems to be of another sender: it has another name, or its host has the labels of only some of the other hosts. */
+  isForeign(link: SenderLink, route: Route | undefined): boolean {
+    if (link.name !== this.name) return true;
+    if (route?.isWitness !== true) return false;
+    const isAlike = (other: Route): boolean => other.labels === route.labels;
+    const { routes } = this;
+    return (
+      routes.some((other) => other.isWitness && !isAlike(other)) &&
+      routes.some((other) => other !== route && other.isWitness && isAlike(other))
+    );
+  }
+
   add(route: Route): void {
     if (this.routes.at(this.#next - 1) === route) return;
     this.routes[this.#next] = route;
@@ -133,6 +145,8 @@ export interface SenderLogDeps {
 export class SenderLog {
   readonly #deps: SenderLogDeps;
   readonly #channels = new WeakMap<object, Channel>();
+  /** The connections on which a load balancer has sent the calls of several senders. */
+  readonly #pooled = new WeakSet<object>();
   /** For each name, the channel of the calls that have neither a second host nor an earlier call on their connection. */
   readonly #lone: LRUCache<string, Channel>;
   /** For each name, one host. After a restart of the brokers, a host that has not returned has no other witness. */
@@ -148,16 +162,25 @@ export class SenderLog {
   /**
    * Returns the channel of some reports.
    *
-   * @param only - their host, if all have the same one and it has reported before
+   * @param first - the host of the first one, if it has reported before
    */
-  channelOf(link: SenderLink, only: Route | undefined): Channel {
-    const key = link.connection ?? link;
+  channelOf(link: SenderLink, first: Route | undefined, hasSeveralHosts: boolean): Channel {
+    const { connection = link } = link;
+    if (this.#channels.get(connection)?.isForeign(link, first)) this.#pooled.add(connection);
+    // A scraper keeps reporting a dead host, so the hosts of one request suffice, and they are of one sender also on a pooled connection.
+    const key = this.#pooled.has(connection) || (hasSeveralHosts && link.isScraper) ? link : connection;
     const channel = this.#channels.get(key) ?? new Channel(link.name);
     this.#channels.set(key, channel);
     channel.link ??= link;
-    if (only === undefined || link.isStream || channel.link !== link || channel.routes.length > 0)
+    if (
+      first === undefined ||
+      hasSeveralHosts ||
+      link.isStream ||
+      channel.link !== link ||
+      channel.routes.length > 0
+    )
       return channel;
-    const name = link.name + only.labels;
+    const name = link.name + first.labels;
     if (!this.#lone.has(name)) this.#lone.set(name, new Channel(link.name));
     return this.#lone.get(name)!;
   }

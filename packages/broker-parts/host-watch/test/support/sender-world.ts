@@ -15,6 +15,8 @@ export interface Transport {
   readonly keepsAlive: boolean;
   /** How long a sender gathers samples; 0 sends each scrape alone. */
   readonly batchMs: number;
+  /** Whether a load balancer sends all requests to the next broker, on one connection for each broker. */
+  readonly isPooled?: boolean;
 }
 
 /** A queue that scrapes its hosts evenly over the interval, and sends the scrapes in order. All have the same address. */
@@ -27,6 +29,8 @@ export class Sender {
   state: "running" | "stopped" | "cut off" = "running";
   /** The share of its timestamps' pace at which the queue drains. */
   speed = Number.POSITIVE_INFINITY;
+  program = "Prometheus";
+  isScraper = false;
   connection = {};
   queue: { hostId: string; timestampMs: number }[] = [];
   sentUntilMs = 0;
@@ -114,9 +118,11 @@ export class SenderWorld {
     const sent = sender.queue.splice(0, Math.min(due.length, batchMs === 0 ? 1 : 20));
     const labels = Object.entries(sender.labels).map(([name, value]) => ({ name, value }));
     const sample = { name: "node_load1", labels, value: 1, kind: 1, flags: 0 } as const;
-    this.#listeners[(keepsAlive ? index : sender.requests++) % brokers]!.received(
+    const listener = this.#listeners[(keepsAlive ? index : sender.requests++) % brokers]!;
+    const connection = keepsAlive ? sender.connection : this.#transport.isPooled ? listener : {};
+    listener.received(
       sent.map(({ hostId, timestampMs }) => fragmentFromSamples(hostId, timestampMs, [sample])),
-      { name: "Prometheus at 127.0.0.1", connection: keepsAlive ? sender.connection : {} },
+      { name: `${sender.program} at 127.0.0.1`, connection, isScraper: sender.isScraper },
     );
   }
 
