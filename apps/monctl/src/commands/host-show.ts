@@ -145,7 +145,7 @@ function transitionsTable(transitions: readonly HostTransition[], headers: boole
       formatInstant(Number(atMs)),
       from === HostState.UNSPECIFIED ? "-" : enumWord(HostState, from),
       enumWord(HostState, to),
-      printable(`${reason}${evidence === "" ? "" : ` (${evidence.split("\n", 1)[0]!.slice(0, 120)})`}`),
+      printable(`${reason}${evidence === "" ? "" : ` (${evidence.split("\n", 1)[0]!.slice(0, 250)})`}`),
     ]),
     { headers, styleHeader: (line) => style("dim", line) },
   );

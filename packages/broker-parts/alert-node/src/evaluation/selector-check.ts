@@ -13,8 +13,6 @@ export interface SelectorCheckDeps {
   readonly monotonicNow: () => number;
 }
 
-/** A selector without series is checked again after this many periods of `everyMs`. */
-const recheckPeriods = 4;
 /** Most selectors have recent samples, which are the cheapest to find. */
 const recentMs = 600_000;
 /** All stored data is searched again after this long, because history may have been imported. */
@@ -48,7 +46,7 @@ export class SelectorCheck {
     const endMs = monotonicNow() + timeShare * everyMs();
     const checkedAtMs = (rule: Rule): number => this.#checked.get(rule)?.atMs ?? 0;
     const due = rules()
-      .filter((rule) => checkedAtMs(rule) + recheckPeriods * everyMs() <= nowMs)
+      .filter((rule) => checkedAtMs(rule) < nowMs)
       .sort((a, b) => checkedAtMs(a) - checkedAtMs(b));
     for (const rule of due) {
       const known = this.#checked.get(rule) ?? { unmatched: [], atMs: 0, fullSearchAtMs: 0 };
