@@ -115,6 +115,7 @@ const commandLines: readonly [line: string, output: string | RegExp][] = [
   ["rejections", "zstd"],
   ["queries", ""],
   ["usage", "web-1"],
+  ["timeline", /started|change/],
   ["metrics", "load"],
   ["changes", ""],
   ["alert rules", ""],
