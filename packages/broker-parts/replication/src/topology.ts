@@ -159,11 +159,6 @@ export class Topology {
     return targets;
   }
 
-  /** Returns all members that may hold data of a bucket, under any ring in {@link placements}. */
-  holders(hostId: string, timestampMs: number): Holders {
-    return this.#union((placement) => placement.candidates(hostId, timestampMs, this.standInsMax));
-  }
-
   /** Whether {@link lastingOwners} can be asked about a range. It then spans at most two buckets of each host. */
   hasLastingOwners({ startMs, endMs }: TimeRange): boolean {
     return endMs - startMs <= Math.min(this.inForce.bucketMs, this.forWrites.bucketMs);
@@ -183,16 +178,12 @@ export class Topology {
       : ownersIn(this.forWrites).filter((id) => owners.includes(id));
   }
 
-  /** Returns all members that may hold any data. */
+  /** Returns all members that may hold any data, under any ring in {@link placements}. */
   allHolders(): Holders {
-    return this.#union(({ ring }) => ring.members.map(({ id }) => id));
-  }
-
-  #union(membersOf: (placement: Placement) => readonly string[]): Holders {
     const nodeIds = new Set<string>();
     let quorum = Number.POSITIVE_INFINITY;
     for (const placement of this.placements) {
-      const members = membersOf(placement);
+      const members = placement.ring.members.map(({ id }) => id);
       const left = members.filter((id) => !this.#removed.has(id));
       for (const id of left) nodeIds.add(id);
       // A removed member counts as one that does not answer, so fewer of the others may be absent.

@@ -80,17 +80,14 @@ it("a removed member is not asked, and not reported as missing", async () => {
 it("R23: with a removed member fewer others may be absent", () => {
   const past = [{ ring: ringsOf("abc", 1, 3).ring, uncleared: ["b", "c"] }];
   const quorumOf = (members: string): number =>
-    new Topology({ ...ringsOf("abd", 2, 3), members: ringsOf(members).members, past }).holders(
-      hostId,
-      startMs,
-    ).quorum;
+    new Topology({ ...ringsOf("abd", 2, 3), members: ringsOf(members).members, past }).allHolders().quorum;
   expect([quorumOf("abcd"), quorumOf("abd")]).toEqual([2, 1]);
 });
 
 it("R23: the smallest majority of the epochs decides how many may be missing", () => {
   const quorumOf = (now: number, before: number): number => {
     const past = [{ ring: ringsOf("abcde", 1, before).ring, uncleared: ["a"] }];
-    return new Topology({ ...ringsOf("abcde", 2, now), past }).holders(hostId, startMs).quorum;
+    return new Topology({ ...ringsOf("abcde", 2, now), past }).allHolders().quorum;
   };
   expect([quorumOf(3, 3), quorumOf(3, 1), quorumOf(1, 3), quorumOf(5, 3)]).toEqual([2, 1, 1, 2]);
 });

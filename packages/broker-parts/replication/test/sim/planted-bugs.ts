@@ -154,29 +154,11 @@ export const plantedBugs: readonly PlantedBug[] = [
     plant: () =>
       method(
         Topology,
-        "holders",
+        "allHolders",
         () =>
-          function newest(this: Topology, hostId: string, timestampMs: number) {
-            const nodeIds = this.forWrites.candidates(hostId, timestampMs, this.standInsMax);
+          function newest(this: Topology) {
+            const nodeIds = this.forWrites.ring.members.map(({ id }) => id);
             return { nodeIds, quorum: this.forWrites.quorum };
-          },
-      ),
-  },
-  {
-    rule: "R23",
-    name: "reads ask owners only, and none who stood in for one",
-    seed: 1,
-    plant: () =>
-      method(
-        Topology,
-        "holders",
-        () =>
-          function owners(this: Topology, hostId: string, timestampMs: number) {
-            const nodeIds = new Set(this.placements.flatMap((each) => each.owners(hostId, timestampMs)));
-            return {
-              nodeIds: [...nodeIds],
-              quorum: Math.min(...this.placements.map(({ quorum }) => quorum)),
-            };
           },
       ),
   },
