@@ -395,7 +395,7 @@ describe("workers", { timeout: 60_000 }, () => {
     const { pools } = dispatcherOf(runner);
     expect([pools!.queries.size, pools!.rules.size]).toEqual([0, 1]);
     await pools!.rules.demand(1);
-    expect(await evaluate()).toEqual(first);
+    expect(await evaluate()).toEqual({ ...first, cost: { ...first.cost, cpuMs: expect.any(Number) } });
     expect(first).toMatchObject({ samples: [{ value: 179 }], hasData: true });
     await stored.pinned;
     await clock.advance(10 * minute);

@@ -186,7 +186,10 @@ it("a lost cluster starts again from a backup of its state, on the Redis that it
     const matchers = [{ label: "alertname", type: "=", value: "Mine" }];
     await alerts.createSilence({ silence: { matchers, endsAtMs: BigInt(Date.now() + 86_400_000) } });
     await createClient(BoardService, lost.transport).createBoard({ name: "Mine" });
-    await createClient(HostService, lost.transport).registerHost({ hostId: "db-1" });
+    await vi.waitFor(
+      () => createClient(HostService, lost.transport).registerHost({ hostId: "db-1" }),
+      waiting,
+    );
     const { token } = await lost.admin.createToken({ role: AccessRole.ADMIN });
     headers = { authorization: `Bearer ${token}` };
     // Brokers replicate changes of hosts in batches, about once a second.
