@@ -5,8 +5,8 @@
  * @packageDocumentation
  */
 
-export type { FileSnapshotStore } from "./file-snapshot-store.ts";
-export type { LevelLogStore, LogStats } from "./level-log-store.ts";
-export type { LevelStableStore } from "./level-stable-store.ts";
+export { FileSnapshotStore } from "./file-snapshot-store.ts";
+export { LevelLogStore, type LogStats } from "./level-log-store.ts";
+export { LevelStableStore } from "./level-stable-store.ts";
 export { LevelStorage, type LevelStorageDeps, type StorageSummary } from "./level-storage.ts";
 export type { LevelStorageOptions } from "./options.ts";

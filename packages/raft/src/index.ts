@@ -18,7 +18,7 @@ export type { Entry, LogIndex, NodeId, Term } from "./entry.ts";
 export type { ChangeRefusalReason } from "./errors.ts";
 export { RaftError, type RaftErrorCode } from "./errors.ts";
 export type { FSM, FsmSnapshot } from "./fsm.ts";
-export type { LogImage } from "./memory/log-image.ts";
+export { LogImage } from "./memory/log-image.ts";
 export { MemoryLogStore } from "./memory/memory-log-store.ts";
 export { MemoryNetwork } from "./memory/memory-network.ts";
 export { MemorySnapshotStore } from "./memory/memory-snapshot-store.ts";

@@ -9,7 +9,7 @@ export type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
 export { readLastUse } from "./last-use.ts";
 export type { ServersOptions } from "./options.ts";
 export type { PlainServersOptions } from "./plain/client-settings.ts";
-export type { PlainQueue } from "./plain/plain-queue.ts";
+export { PlainQueue } from "./plain/plain-queue.ts";
 export {
   PlainRedisStore,
   type PlainRedisStoreDeps,
