@@ -15,9 +15,15 @@ const config: UserConfig = {
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
     rolldownOptions: {
+      // `@mon/promql` leads to modules of `@mon/store` that import these. The page uses none of them, so they leave the bundle.
+      external: ["node:buffer", "node:zlib"],
       output: {
         // The libraries that the page loads at its start have their own chunk, which stays cached when only the page changes.
-        codeSplitting: { groups: [{ name: "libraries", test: /node_modules.*\.m?js$/, tags: ["$initial"] }] },
+        codeSplitting: {
+          groups: [
+            { name: "libraries", test: /node_modules.*\.m?js$|\/packages\/.*\.ts$/, tags: ["$initial"] },
+          ],
+        },
       },
     },
   },
