@@ -30,6 +30,10 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
     script: "./scrape/main.ts",
     about: "the same targets scraped by one agent and by a group of three",
   },
+  shapes: {
+    script: "./shapes/main.ts",
+    about: "many small hosts, and other unusual data, in mon and VictoriaMetrics",
+  },
   soak: { script: "./soak/main.ts", about: "a broker's memory while hosts come and go" },
   writes: {
     script: "./writes/main.ts",

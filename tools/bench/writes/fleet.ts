@@ -36,7 +36,7 @@ export class NumberedFleet {
   readonly #random = createRandom(1);
 
   constructor(hosts: number) {
-    this.#labels = Array.from({ length: hosts }, (_, host) => labelsOf(host)).flat();
+    this.#labels = Array.from({ length: hosts }, (_, host) => labelsOfHost(host)).flat();
     this.#values = Float64Array.from(this.#labels, (_, series) => scraped[series % seriesPerHost]!.value);
   }
 
@@ -52,30 +52,7 @@ export class NumberedFleet {
 
   /** Encodes samples as an uncompressed request of remote write 1.0. */
   encode(samples: readonly NumberedSample[]): Buffer {
-    // The tags, the lengths, a value and a timestamp take at most this much.
-    const sampleBytesMax = 32;
-    const size = samples.reduce((sum, { series }) => sum + this.#labels[series]!.length + sampleBytesMax, 0);
-    const body = Buffer.allocUnsafe(size);
-    let at = 0;
-    let time = { timestampMs: -1, bytes: varint(0) };
-    for (const { series, timestampMs, value } of samples) {
-      if (timestampMs !== time.timestampMs) time = { timestampMs, bytes: varint(timestampMs) };
-      const labels = this.#labels[series]!;
-      // Protobuf leaves out a value of 0.
-      const sampleBytes = (value === 0 ? 1 : 10) + time.bytes.length;
-      const seriesBytes = labels.length + 2 + sampleBytes;
-      body[at++] = 0x0a;
-      if (seriesBytes > 0x7f) body[at++] = (seriesBytes & 0x7f) | 0x80;
-      body[at++] = seriesBytes > 0x7f ? seriesBytes >> 7 : seriesBytes;
-      body.set(labels, at);
-      at += labels.length;
-      body[at++] = 0x12;
-      body[at++] = sampleBytes;
-      if (value !== 0) at = body.writeDoubleLE(value, body.writeUInt8(0x09, at));
-      body[at++] = 0x10;
-      for (const byte of time.bytes) body[at++] = byte;
-    }
-    return body.subarray(0, at);
+    return encodeSamples(samples, (series) => this.#labels[series]!);
   }
 
   #nextValue({ behaviour, value: first, changeIn15s }: Template, value: number): number {
@@ -89,10 +66,41 @@ export class NumberedFleet {
   }
 }
 
+/** Encodes samples as an uncompressed request of remote write 1.0, given the encoded labels of their series. */
+export function encodeSamples(
+  samples: readonly NumberedSample[],
+  labelsOf: (series: number) => Buffer,
+): Buffer {
+  // The tags, the lengths, a value and a timestamp take at most this much.
+  const sampleBytesMax = 32;
+  const size = samples.reduce((sum, { series }) => sum + labelsOf(series).length + sampleBytesMax, 0);
+  const body = Buffer.allocUnsafe(size);
+  let at = 0;
+  let time = { timestampMs: -1, bytes: varint(0) };
+  for (const { series, timestampMs, value } of samples) {
+    if (timestampMs !== time.timestampMs) time = { timestampMs, bytes: varint(timestampMs) };
+    const labels = labelsOf(series);
+    // Protobuf leaves out a value of 0.
+    const sampleBytes = (value === 0 ? 1 : 10) + time.bytes.length;
+    const seriesBytes = labels.length + 2 + sampleBytes;
+    body[at++] = 0x0a;
+    if (seriesBytes > 0x7f) body[at++] = (seriesBytes & 0x7f) | 0x80;
+    body[at++] = seriesBytes > 0x7f ? seriesBytes >> 7 : seriesBytes;
+    body.set(labels, at);
+    at += labels.length;
+    body[at++] = 0x12;
+    body[at++] = sampleBytes;
+    if (value !== 0) at = body.writeDoubleLE(value, body.writeUInt8(0x09, at));
+    body[at++] = 0x10;
+    for (const byte of time.bytes) body[at++] = byte;
+  }
+  return body.subarray(0, at);
+}
+
 const encodedLabels = new Map<string, Buffer>();
 
 /** Returns the encoded labels of each series of a host. */
-function labelsOf(host: number): Buffer[] {
+function labelsOfHost(host: number): Buffer[] {
   const instance = `127.1.${host >> 8}.${host & 255}:9100`;
   return scraped.map(({ labels }) => {
     const all = labels
