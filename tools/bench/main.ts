@@ -34,6 +34,7 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
     script: "./shapes/main.ts",
     about: "many small hosts, and other unusual data, in mon and VictoriaMetrics",
   },
+  site: { script: "./site/main.ts", about: "30 node_exporters and their rules, in mon and Prometheus" },
   soak: { script: "./soak/main.ts", about: "a broker's memory while hosts come and go" },
   writes: {
     script: "./writes/main.ts",

@@ -50,14 +50,23 @@ export class Program implements AsyncDisposable {
     this.#exited = once(this.#child, "close");
   }
 
-  /** Waits until a broker answers `/readyz`. @returns the URLs of its ports */
-  async serving(): Promise<{ grpc: string; http: string }> {
+  get pid(): number {
+    return this.#child.pid!;
+  }
+
+  /** Waits until a broker has opened its ports. @returns their URLs */
+  listening(): Promise<{ grpc: string; http: string }> {
     const { promise, resolve, reject } = Promise.withResolvers<{ grpc: string; http: string }>();
     createInterface(this.#child.stdout!).on("line", (line) => {
       if (line.includes('"msg":"serving"')) resolve(JSON.parse(line));
     });
     void this.#exited.then(() => reject(new Error(`the broker ended: ${this.#errors}`)));
-    const { grpc, http } = await promise;
+    return promise;
+  }
+
+  /** Waits until a broker answers `/readyz`. @returns the URLs of its ports */
+  async serving(): Promise<{ grpc: string; http: string }> {
+    const { grpc, http } = await this.listening();
     const { status } = await fetch(`${http}/readyz`);
     if (status !== 200) throw new Error(`expected /readyz to answer 200, got ${status}`);
     return { grpc, http };
@@ -69,7 +78,7 @@ export class Program implements AsyncDisposable {
    * @returns a function that reads the usage since then
    */
   measure(): () => Usage {
-    const pid = this.#child.pid!;
+    const { pid } = this;
     const [startMs, startSeconds] = [performance.now(), cpuSeconds(pid)];
     return () => {
       if ((this.#child.exitCode ?? this.#child.signalCode) !== null)

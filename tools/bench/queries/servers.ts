@@ -25,11 +25,16 @@ const startTimeoutMs = 300_000;
 const verifiedMessage = "verified the stored data";
 const notVerifiedMessages = ["stored data is damaged", "could not verify what is stored"];
 
-export async function startPrometheus(folder: string, flags: readonly string[]): Promise<QueryServer> {
+/** @param configFile - by default it scrapes nothing */
+export async function startPrometheus(
+  folder: string,
+  flags: readonly string[],
+  configFile?: string,
+): Promise<QueryServer> {
   const program = await findPrometheus();
-  const config = path.join(folder, "prometheus.yml");
+  const config = configFile ?? path.join(folder, "prometheus.yml");
   fs.mkdirSync(folder, { recursive: true });
-  fs.writeFileSync(config, "{}\n");
+  if (configFile === undefined) fs.writeFileSync(config, "{}\n");
   return await startServer("/-/ready", (port) => [
     program,
     `--config.file=${config}`,
