@@ -420,11 +420,15 @@ export class LevelStore extends BaseStore implements CompleteStore {
    * {@link pack} rewrites the affected segments.
    *
    * @param mark - becomes {@link deleteMark}; a second call with the same mark deletes nothing
+   * @param onBegun - with a mark, is called as soon as the delete is certain to complete, even across a crash, and to keep all
+   * writes that follow. It is not called if there is nothing to do.
    * @throws {StoreError} STORE_MATCHER_INVALID; STORE_UNAVAILABLE, also while the directory has to stay in format 2
    */
-  async deleteSamples(deletion: Deletion, mark?: DeleteMark): Promise<void> {
+  async deleteSamples(deletion: Deletion, mark?: DeleteMark, onBegun?: () => void): Promise<void> {
     try {
-      await this.#guard.whileDeleting(() => this.#freeSpace(({ deleter }) => deleter.delete(deletion, mark)));
+      await this.#guard.whileDeleting(() =>
+        this.#freeSpace(({ deleter }) => deleter.delete(deletion, mark, onBegun)),
+      );
     } catch (error) {
       throw this.#readFailure(error);
     } finally {

@@ -13,6 +13,7 @@ import {
 import { allTime } from "@mon/store/internal";
 import { expect, it, vi } from "vitest";
 import { filesOf } from "../src/database/database.ts";
+import { Merger } from "../src/merge/merger.ts";
 import { Reads } from "../src/reads.ts";
 import { contentsOf, report } from "./contents.ts";
 import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
@@ -49,7 +50,7 @@ it("completes a delete that a crash has interrupted, and does not apply its mark
   const directory = await temporaryDirectory();
   const store = await openStore(directory);
   await store.write(reports(0, 100));
-  vi.spyOn(Reads.prototype, "series").mockImplementationOnce(() => {
+  vi.spyOn(Reads.prototype, "select").mockImplementationOnce(() => {
     throw new Error("the process ends here");
   });
   await expect(store.deleteSamples(deletionOf("noise"), mark)).rejects.toThrow("the process ends here");
@@ -59,6 +60,87 @@ it("completes a delete that a crash has interrupted, and does not apply its mark
   await restarted.write(reports(0, 100));
   await restarted.deleteSamples(deletionOf("noise"), mark);
   await expectSame(restarted, reports(0, 100));
+});
+
+/** Holds the next call of the merger's method back. @returns a promise of that call, which gives the function that releases it */
+function holdNext(method: "flush" | "delete"): Promise<() => void> {
+  const called = Promise.withResolvers<() => void>();
+  const original = Merger.prototype[method] as (...args: unknown[]) => Promise<void>;
+  const spy = vi.spyOn(Merger.prototype, method).mockImplementation(async function (
+    this: Merger,
+    ...args: unknown[]
+  ) {
+    spy.mockRestore();
+    await new Promise<void>(called.resolve);
+    await original.apply(this, args);
+  });
+  return called.promise;
+}
+
+/** What a store has after the first 100 reports were written, their noise was deleted, and these reports were written. */
+function afterDelete(later: Fragment[]): Fragment[] {
+  const early = hostIds.flatMap((hostId) =>
+    Array.from({ length: 100 }, (_, i) => report(hostId, t0 + i * 60_000, { up: 1 })),
+  );
+  return [...early, ...later];
+}
+
+it.each([
+  ["during a flush", "flush", [...reports(40, 2), ...reports(100, 2)]],
+  ["before its tombstones", "delete", [...reports(40, 2), ...reports(100, 2)]],
+  ["before any later write", "flush", []],
+] as const)(
+  "keeps the writes that follow the begin of a delete, also after a crash %s (P9)",
+  async (_, held, later) => {
+    const directory = await temporaryDirectory();
+    const store = await openStore(directory);
+    await store.write(reports(0, 50));
+    const holding = holdNext(held);
+    // The delete does not wait for this flush before it begins.
+    const packs = [store.pack(Number.POSITIVE_INFINITY)];
+    await (held === "flush" ? holding : packs[0]);
+    await store.write(reports(50, 50));
+    const begun = Promise.withResolvers<void>();
+    const deleting = store.deleteSamples(deletionOf("noise"), mark, begun.resolve);
+    await begun.promise;
+    const release = await holding;
+    await store.write(later);
+    packs.push(store.pack(Number.POSITIVE_INFINITY));
+    const restarted = await openStore(await copyOf(directory));
+    release();
+    await Promise.all([deleting, ...packs]);
+    for (const each of [store, restarted]) {
+      expect(each.deleteMark).toEqual(mark);
+      await expectSame(each, afterDelete([...later]));
+    }
+  },
+);
+
+it("does not bring a deleted value back in place of a conflicting one (P9)", async () => {
+  const store = await openStore(await temporaryDirectory());
+  await store.write(reports(0, 100));
+  const holding = holdNext("delete");
+  const deleting = store.deleteSamples(deletionOf("noise"), mark);
+  const release = await holding;
+  const corrected: Fragment = { ...report("a", t0, { noise: 7 }), conflictCheck: "always" };
+  expect(await store.write([corrected])).toMatchObject([{ status: "retry" }]);
+  release();
+  await deleting;
+  await store.write([corrected]);
+  await expectSame(store, afterDelete([corrected]));
+});
+
+it("takes writes while it reads the last values that are left, and keeps theirs", async () => {
+  const store = await openStore(await temporaryDirectory());
+  await store.write(reports(0, 100));
+  const later = [report("a", t0, { noise: 7 })];
+  const { select } = Reads.prototype;
+  vi.spyOn(Reads.prototype, "select").mockImplementationOnce(async function* (this: Reads, selector) {
+    yield* select.call(this, selector);
+    await store.write(later);
+  });
+  await store.deleteSamples(deletionOf("noise"));
+  await expectSame(store, afterDelete(later));
 });
 
 it("keeps the kind of a series across a restart when its new last value had another kind (R4)", async () => {

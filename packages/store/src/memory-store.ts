@@ -225,7 +225,7 @@ export class MemoryStore extends BaseStore implements CompleteStore {
     const builder = new ColumnBuilder((one) => keys.has(seriesKey(one)));
     for (const { timestampMs, bytes } of kept.sort((a, b) => a.timestampMs - b.timestampMs))
       builder.add(timestampMs, bytes);
-    this.#catalogue.replaceLastValues(host, series, builder.take().map(lastSampleOf));
+    this.#catalogue.replaceLastValues([{ host, series, lastValues: builder.take().map(lastSampleOf) }]);
     if (host.series.size === 0 && filter.removesHost(hostId, host.metadata)) this.#catalogue.forget([hostId]);
   }
 

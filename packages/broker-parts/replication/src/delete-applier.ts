@@ -6,8 +6,12 @@ import type { RingView } from "./ring-view.ts";
 /** A store that remembers the last delete of its cluster that it has applied. */
 export interface MarkedStore {
   readonly deleteMark?: DeleteMark | undefined;
-  /** Atomically deletes samples and records the mark. A second call with the same mark deletes nothing. */
-  deleteSamples(deletion: Deletion, mark: DeleteMark): Promise<void>;
+  /**
+   * Atomically deletes samples and records the mark. A second call with the same mark deletes nothing.
+   *
+   * @param onBegun - may be called once the delete is certain to keep all later writes, even across a crash
+   */
+  deleteSamples(deletion: Deletion, mark: DeleteMark, onBegun: () => void): Promise<void>;
 }
 
 export interface DeleteApplierDeps {
@@ -26,8 +30,8 @@ const nothing: Deletion = { selectors: [], range: allTime };
  * Applies the cluster's deletes to this broker's store, each once and in order (R36).
  *
  * Each delete starts a new epoch. From the moment that the broker learns of a delete until it has applied it, `RingView.isInStep`
- * is false, and the store serves no reads or writes for the cluster. The delete therefore removes everything that was written
- * under older epochs, and nothing newer.
+ * is false, and the store serves no reads or copies for the cluster. Writes wait only until the store has begun the delete. It
+ * therefore removes everything that was written under older epochs, and nothing newer.
  */
 export class DeleteApplier {
   readonly #deps: DeleteApplierDeps;
@@ -75,8 +79,13 @@ export class DeleteApplier {
 
   async #apply(deletion: Deletion, epoch: number): Promise<void> {
     const { store, book, clusterId, recordDelete } = this.#deps;
-    const apply = (): Promise<void> => store.deleteSamples(deletion, { clusterId: clusterId(), epoch });
-    await (recordDelete?.(deletion, apply) ?? apply());
-    book.noteDeleted(epoch);
+    const apply = (): Promise<void> =>
+      store.deleteSamples(deletion, { clusterId: clusterId(), epoch }, () => book.noteBegun(epoch));
+    try {
+      await (recordDelete?.(deletion, apply) ?? apply());
+      book.noteDeleted(epoch);
+    } finally {
+      book.noteBegun(undefined);
+    }
   }
 }

@@ -27,7 +27,7 @@ import type {
 import { QueryPriority } from "./query-priority.ts";
 import { scanBatches } from "./read/scan-batches.ts";
 import { type ReplicaStore, readablePart } from "./replica-store.ts";
-import type { RingView } from "./ring-view.ts";
+import type { Readiness, RingView } from "./ring-view.ts";
 
 export interface ReplicaServerDeps {
   readonly store: ReplicaStore;
@@ -113,7 +113,7 @@ export class ReplicaServer implements Peer, ReadPeer {
 
   async write(request: WriteRequest): Promise<PeerReply<readonly WriteFate[]>> {
     return (
-      (await this.#refusal(request.epoch, true)) ??
+      (await this.#refusal(request.epoch, true, "takesWrites")) ??
       this.#runWrite(request.epoch, request.fragments, () => writeFragments(this.#store, request.fragments))
     );
   }
@@ -279,24 +279,28 @@ export class ReplicaServer implements Peer, ReadPeer {
    * Returns the reply that refuses a request, or undefined if the request may be served. Code that follows in the same turn of
    * the event loop runs under the epoch that was checked.
    */
-  async #refusal(epoch: number, mustServe: boolean): Promise<PeerReply<never> | undefined> {
+  async #refusal(
+    epoch: number,
+    mustServe: boolean,
+    readiness: Readiness = "isInStep",
+  ): Promise<PeerReply<never> | undefined> {
     const book = this.#book;
     const isRefused = mustServe && !this.#isServing;
-    if (epoch > book.epoch || (epoch === book.epoch && !book.isInStep && !isRefused))
-      await this.#catchUp(epoch);
+    if (epoch > book.epoch || (epoch === book.epoch && !book[readiness] && !isRefused))
+      await this.#catchUp(epoch, readiness);
     if (epoch > book.epoch)
       return this.#unavailable(`this broker has not learnt of epoch ${epoch} yet: it is at ${book.epoch}`);
     if (epoch < book.epoch) return this.#wrongEpoch();
     if (mustServe && !this.#isServing)
       return this.#unavailable("this broker was away, and first hands over what it no longer owns");
-    return book.isInStep ? undefined : this.#unavailable("this broker is applying a delete");
+    return book[readiness] ? undefined : this.#unavailable("this broker is applying a delete");
   }
 
-  async #catchUp(epoch: number): Promise<void> {
+  async #catchUp(epoch: number, readiness: Readiness): Promise<void> {
     if (this.#waiters >= this.#waitersMax) return;
     this.#waiters++;
     try {
-      await this.#book.until(epoch, this.#clock, this.#catchUpMs);
+      await this.#book.until(epoch, this.#clock, this.#catchUpMs, readiness);
     } finally {
       this.#waiters--;
     }

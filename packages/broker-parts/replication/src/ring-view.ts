@@ -3,6 +3,9 @@ import { epochOf, type Rings } from "./rings.ts";
 import { Topology } from "./topology.ts";
 import { UnderWay } from "./under-way.ts";
 
+/** What a request needs of the store. */
+export type Readiness = "isInStep" | "takesWrites";
+
 /**
  * One broker's view of the rings. It follows the local state machine and adopts newer rings from peers, so its epoch never
  * decreases. Changes that do not start a new epoch may arrive late, which only makes readers ask more members.
@@ -12,6 +15,8 @@ export class RingView {
   readonly underWay: UnderWay = new UnderWay();
   #rings: Rings;
   #deletedEpoch = 0;
+  /** The epoch of the delete that the store is applying, once later writes are safe from it. */
+  #begunEpoch: number | undefined;
   #topology: Topology;
   readonly #waiting = new Set<() => void>();
 
@@ -42,8 +47,22 @@ export class RingView {
    * (R36).
    */
   get isInStep(): boolean {
-    const lastEpoch = this.#rings.deletes?.kept.at(-1)?.epoch ?? 0;
-    return this.#deletedEpoch >= lastEpoch && this.#deletedEpoch <= this.epoch;
+    return this.#deletedEpoch >= this.#lastDeleteEpoch && this.#deletedEpoch <= this.epoch;
+  }
+
+  /** Whether no delete of these rings can remove what is written to the store now (R36). */
+  get takesWrites(): boolean {
+    return this.isInStep || this.#begunEpoch === this.#lastDeleteEpoch;
+  }
+
+  get #lastDeleteEpoch(): number {
+    return this.#rings.deletes?.kept.at(-1)?.epoch ?? 0;
+  }
+
+  /** Records that the store has begun a delete, or with undefined that it has ended or failed. */
+  noteBegun(epoch: number | undefined): void {
+    this.#begunEpoch = epoch;
+    for (const check of this.#waiting) check();
   }
 
   /** Records how far the store has applied the deletes. */
@@ -69,9 +88,9 @@ export class RingView {
     return true;
   }
 
-  /** Resolves with true when this epoch is reached and the store is in step, with false when that takes longer than `timeoutMs`. */
-  until(epoch: number, clock: Clock, timeoutMs: number): Promise<boolean> {
-    const isReached = (): boolean => this.epoch >= epoch && this.isInStep;
+  /** Resolves with true when this epoch is reached and the store is ready, with false when that takes longer than `timeoutMs`. */
+  until(epoch: number, clock: Clock, timeoutMs: number, readiness: Readiness = "isInStep"): Promise<boolean> {
+    const isReached = (): boolean => this.epoch >= epoch && this[readiness];
     if (isReached()) return Promise.resolve(true);
     return new Promise((resolve) => {
       const check = (): void => {

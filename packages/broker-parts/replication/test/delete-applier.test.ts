@@ -40,6 +40,30 @@ it.each([
   expect([deleted, book.isInStep]).toEqual([expected, true]);
 });
 
+it("a store takes writes once it has begun the last delete, and until that fails (R36)", async () => {
+  const book = new RingView({
+    ...ringsOf("ab", 5),
+    deletes: { kept: [deleteAt(4, ["a"]), deleteAt(5, ["a"])], droppedEpoch: 0 },
+  });
+  const seen: boolean[][] = [];
+  const store = {
+    deleteMark: { clusterId: "c1", epoch: 3 },
+    async deleteSamples(_: Deletion, { epoch }: DeleteMark, onBegun: () => void) {
+      const before = book.takesWrites;
+      onBegun();
+      seen.push([before, book.takesWrites, book.isInStep]);
+      if (epoch === 5) throw new Error("the disk is full");
+    },
+  };
+  const applier = new DeleteApplier({ nodeId: "a", clusterId: () => "c1", store, book });
+  await expect(applier.step()).rejects.toThrow("the disk is full");
+  expect(seen).toEqual([
+    [false, false, false],
+    [false, true, false],
+  ]);
+  expect(book.takesWrites).toBe(false);
+});
+
 it("a store that has missed a delete which the cluster has dropped is not used (R36)", async () => {
   const { applier, book } = broker({ clusterId: "c1", epoch: 1 });
   await expect(applier.step()).rejects.toThrow("empty its data directory");

@@ -31,7 +31,7 @@ export class StoreDeletes {
 
   /**
    * Checks that the store can delete now, and finishes converting its chunks to segments. This is done in advance because, in a
-   * cluster, reports wait while a delete is applied.
+   * cluster, queries wait while a delete is applied.
    *
    * @throws {StoreError} STORE_UNAVAILABLE; ConnectError ABORTED during a migration
    */

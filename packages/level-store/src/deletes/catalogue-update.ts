@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Deletion, Series, SeriesSelector } from "@mon/store";
+import { blockMs, type Deletion, type Series, type SeriesSelector, seriesKey } from "@mon/store";
 import {
   allTime,
   DeletionFilter,
@@ -7,23 +7,24 @@ import {
   type HostState,
   hostsOfDeletion,
   type LatestSample,
+  lastSampleOf,
   readLastValues,
   selectSeriesInTurns,
   seriesWithDeletedLastValue,
 } from "@mon/store/internal";
-import type { Batch } from "../database/batch.ts";
-import { hostKey, space } from "../database/key.ts";
-import { catalogueKey, encodeHostState } from "../hosts/host-record.ts";
 import type { Reads } from "../reads.ts";
 import type { TrimDeps } from "../trim.ts";
+import { type HostUpdate, updateHosts } from "./update-hosts.ts";
 
 export interface CatalogueUpdateDeps extends TrimDeps {
   readonly reads: () => Reads;
   readonly stored: HostArchive;
 }
 
-/** The hosts that are updated in one batch. Writers wait for it. */
-const hostsPerStep = 64;
+/** The series of a host that need a new last value, and the values that were found so far. */
+interface Wanted extends HostUpdate {
+  readonly lastValues: LatestSample[];
+}
 
 /**
  * Updates the series whose last value was deleted: each gets its newest remaining sample, or is removed if it has none. The
@@ -43,93 +44,77 @@ export async function updateCatalogue(
   };
   const affected = new Set(withRetired);
   const hostIds = [...new Set([...(await hostsOfDeletion(inCatalogue, deletion)), ...withRetired])].sort();
-  await withLoadedHosts(deps, hostIds, (page) => updateHosts(deps, page, deletion, affected));
+  const filter = new DeletionFilter(deletion);
+  const find = async (hosts: readonly HostState[]): Promise<HostUpdate[]> => {
+    const all = hosts.map(
+      (host): Wanted => ({
+        host,
+        series: seriesWithDeletedLastValue(host, filter),
+        lastValues: [],
+        change: affected.has(host.hostId) ? () => host.retired?.invalidateCount() : undefined,
+      }),
+    );
+    const wanted = all.filter(({ series }) => series.length > 0);
+    const { startMs, endMs } = deletion.range;
+    const endsInRange = ({ host }: Wanted): boolean => host.lastSeenMs <= endMs;
+    await addRecentValues(deps.reads(), deletion, wanted.filter(endsInRange));
+    const isOpen = (one: Wanted): boolean =>
+      one.lastValues.length < one.series.length && (startMs > allTime.startMs || !endsInRange(one));
+    await addOtherValues(deps.reads(), deletion, wanted.filter(isOpen));
+    return all;
+  };
+  await updateHosts(deps, hostIds, { find, removesHost: (...host) => filter.removesHost(...host) });
   return hostIds;
 }
 
-/** Calls `update` for one page of hosts after another, while these are in memory and writers are paused. */
-export async function withLoadedHosts(
-  deps: TrimDeps,
-  hostIds: readonly string[],
-  update: (page: readonly string[]) => Promise<void>,
+/**
+ * Most series have no sample left, or one shortly before the deleted range, or a new one. One read finds these for all hosts that
+ * have no sample after the range.
+ */
+async function addRecentValues(
+  reads: Reads,
+  { selectors, range: deleted }: Deletion,
+  wanted: readonly Wanted[],
 ): Promise<void> {
-  const { cache, writer, journal, exclusively, signal } = deps;
-  for (let begin = 0; begin < hostIds.length; begin += hostsPerStep) {
-    const page = hostIds.slice(begin, begin + hostsPerStep);
-    await exclusively(async () => {
-      signal.throwIfAborted();
-      const evicted = page.filter((hostId) => deps.catalogue.evicted.has(hostId));
-      await cache.load(page);
-      // The catalogue is ahead of reads while a write is not durable.
-      const resume = writer.pause();
-      try {
-        await journal.sync();
-        await update(page);
-      } finally {
-        resume();
+  if (wanted.length === 0) return;
+  const range = { ...deleted, startMs: Math.max(allTime.startMs, Math.floor(deleted.startMs) - blockMs) };
+  const byHost = new Map(wanted.map((one) => [one.host.hostId, one]));
+  const selector = { hostIds: [...byHost.keys()], range, withFlags: true, splitsHosts: true };
+  const openKeys = new Map<Wanted, Set<string>>();
+  for (const matchers of selectors) {
+    for await (const { hostId, runs } of reads.select({ ...selector, matchers })) {
+      for (const { flags, ...run } of runs) {
+        const one = byHost.get(hostId)!;
+        if (!openKeys.has(one)) openKeys.set(one, new Set(one.series.map(seriesKey)));
+        if (openKeys.get(one)!.delete(seriesKey(run.series)))
+          one.lastValues.push(lastSampleOf({ ...run, flags: flags ?? new Uint32Array(run.values.length) }));
       }
-      cache.evictUnused(evicted);
-    });
+    }
   }
 }
 
-async function updateHosts(
-  deps: CatalogueUpdateDeps,
-  hostIds: readonly string[],
-  deletion: Deletion,
-  withRetired: ReadonlySet<string>,
+/** Reads the remaining series host by host, and decodes no others. */
+async function addOtherValues(
+  reads: Reads,
+  { selectors, range: deleted }: Deletion,
+  wanted: readonly Wanted[],
 ): Promise<void> {
-  const { catalogue, batches } = deps;
-  const filter = new DeletionFilter(deletion);
-  const reads = deps.reads();
+  if (wanted.length === 0) return;
+  const hostIds = wanted.map(({ host }) => host.hostId);
   // One search for all hosts saves a read of each, where whole series are deleted.
   const withSamples = new Set<string>();
-  for (const matchers of deletion.selectors)
+  for (const matchers of selectors)
     for await (const { hostId } of reads.series({ hostIds, matchers, range: allTime }))
       withSamples.add(hostId);
-  const updates: HostUpdate[] = [];
-  for (const host of catalogue.hostsOf(hostIds)) {
-    if (host === undefined) continue;
-    const series = seriesWithDeletedLastValue(host, filter);
-    const lastValues = withSamples.has(host.hostId)
-      ? await readLastValues(
-          { read: (request) => reads.columns(request) },
-          host.hostId,
-          series,
-          deletion.range,
-        )
-      : [];
-    if (withRetired.has(host.hostId)) host.retired?.invalidateCount();
-    updates.push({ host, series, lastValues });
-    await nextTurn();
+  const reader = { read: reads.columns.bind(reads) };
+  for (const one of wanted.filter(({ host }) => withSamples.has(host.hostId))) {
+    for (const sample of await readLastValues(reader, one.host.hostId, withoutValue(one), deleted))
+      one.lastValues.push(sample);
   }
-  await batches.append((batch) => {
-    for (const update of updates) applyUpdate(deps, batch, update, filter);
-  });
 }
 
-export interface HostUpdate {
-  readonly host: HostState;
-  readonly series: readonly Series[];
-  readonly lastValues: readonly LatestSample[];
-}
-
-/** Replaces the last values of series, and removes the series that get none. */
-export function applyUpdate(
-  { catalogue, hosts }: TrimDeps,
-  batch: Batch,
-  { host, series, lastValues }: HostUpdate,
-  filter: Pick<DeletionFilter, "removesHost">,
-): void {
-  const { hostId } = host;
-  for (const key of catalogue.replaceLastValues(host, series, lastValues))
-    batch.delete(catalogueKey(hostId, key));
-  // Only a count shows whether a retired series now has the host's newest sample.
-  if (series.length > 0 && host.lastSeenMs > host.newestMs) host.retired?.invalidateCount();
-  if (host.isEmpty && filter.removesHost(hostId, host.metadata)) {
-    for (const first of [space.latest, space.metadata, space.described]) batch.delete(hostKey(first, hostId));
-    catalogue.forget([hostId]);
-    hosts.delete(hostId);
-  } else if (series.length > 0 || host.retired !== undefined)
-    batch.put(hostKey(space.latest, hostId), encodeHostState(host));
+function withoutValue({ series, lastValues }: Wanted): readonly Series[] {
+  if (lastValues.length === 0) return series;
+  const found = new Set(lastValues.map(seriesKey));
+  return series.filter((one) => !found.has(seriesKey(one)));
 }

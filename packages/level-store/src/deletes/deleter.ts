@@ -1,18 +1,21 @@
 import { type Deletion, StoreError } from "@mon/store";
 import { allTime, type DeleteMark, DeletionFilter } from "@mon/store/internal";
 import type { Batch } from "../database/batch.ts";
+import type { Generation } from "../head/generation.ts";
 import type { Merger } from "../merge/merger.ts";
 import { Search } from "../query/search.ts";
 import { type RecountDeps, recount } from "../retirement/recount.ts";
 import { searchRetired } from "../retirement/retired-search.ts";
 import { putSegment, type Segment, type SegmentList } from "../segments/segment-list.ts";
 import { Tombstone } from "../segments/tombstone.ts";
+import type { Flusher } from "../write/flusher.ts";
 import { type CatalogueUpdateDeps, updateCatalogue } from "./catalogue-update.ts";
-import { type DeleteRecord, putDeleteRecord } from "./delete-record.ts";
+import { type BegunDelete, type DeleteRecord, putDeleteRecord } from "./delete-record.ts";
 
 export interface DeleterDeps extends CatalogueUpdateDeps, RecountDeps {
   readonly merger: Merger;
   readonly segments: SegmentList;
+  readonly flusher: Pick<Flusher, "flushClosed">;
   /** Flushes the whole journal. */
   readonly flush: () => Promise<void>;
 }
@@ -27,11 +30,18 @@ const recountsMax = 3;
  * 2. One batch adds a tombstone to each of these segments, and records the delete as unfinished. This is the point of commit.
  * 3. Series and last values are updated from the samples that are left, and retired series are counted again. After a crash, this
  *    step is repeated.
+ *
+ * Writes continue meanwhile. A delete with a mark must keep exactly those that follow it, so it first begins a new generation, and
+ * records that as its point of commit. Only the older generations are flushed before step 2.
  */
 export class Deleter {
   readonly #deps: DeleterDeps;
   #record: DeleteRecord;
   #isRunning = false;
+  /** Resolves when the record of the begun delete is durable. */
+  #recording: Promise<void> | undefined;
+  /** Runs steps 1 and 2 of the begun delete. */
+  #hiding: Promise<void> | undefined;
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(deps: DeleterDeps, record: DeleteRecord) {
@@ -46,11 +56,11 @@ export class Deleter {
 
   /** Whether the catalogue may have last values that are deleted, or are about to be. No series may retire then. */
   get isDeleting(): boolean {
-    return this.#isRunning || this.#record.unfinished !== undefined;
+    return this.#isRunning || (this.#record.begun ?? this.#record.unfinished) !== undefined;
   }
 
   /** See `LevelStore.deleteSamples`. */
-  delete(given: Deletion, mark: DeleteMark | undefined): Promise<void> {
+  delete(given: Deletion, mark: DeleteMark | undefined, onBegun?: () => void): Promise<void> {
     return this.#inTurn(async () => {
       // JSON has no infinite numbers.
       const startMs = Math.max(given.range.startMs, allTime.startMs);
@@ -59,9 +69,15 @@ export class Deleter {
       await this.#finish();
       if (mark !== undefined && mark.clusterId === this.mark?.clusterId && mark.epoch === this.mark.epoch)
         return;
-      if (deletion.selectors.length > 0 && startMs <= deletion.range.endMs)
+      if (deletion.selectors.length === 0 || !(startMs <= deletion.range.endMs)) {
+        await this.#write({ mark: mark ?? this.mark });
+      } else if (mark === undefined) {
+        await this.#deps.flush();
         await this.#hide(tombstone, deletion, mark);
-      else await this.#write({ mark: mark ?? this.mark });
+      } else {
+        await this.#begin(deletion, mark);
+        onBegun?.();
+      }
       await this.#finish();
     });
   }
@@ -71,17 +87,54 @@ export class Deleter {
     return this.#inTurn(() => this.#finish());
   }
 
+  /** Resolves when a generation may be flushed. Its segments must not get the tombstone of an earlier delete. */
+  async beforeFlush({ firstSequence }: Generation): Promise<void> {
+    const { begun } = this.#record;
+    if (begun !== undefined && firstSequence >= begun.keptSequence) await this.#hideBegun(begun);
+  }
+
   /** Waits for running work, after the signal has aborted. */
   async idle(): Promise<void> {
     await this.#turn;
   }
 
+  /** Makes the place of a delete in the journal durable. The caller holds its writes back until then. */
+  async #begin(deletion: Deletion, mark: DeleteMark): Promise<void> {
+    const { journal, writer } = this.#deps;
+    if (journal.head.active.count > 0) writer.roll();
+    const keptSequence = journal.head.active.firstSequence;
+    // The flusher must know of the delete before it can reach the new generation.
+    this.#record = { ...this.#record, begun: { deletion, mark, keptSequence } };
+    const record = this.#record;
+    // After a crash, no later write may get a lower sequence.
+    this.#recording = journal.sync().then(() => this.#write(record));
+    await this.#recording;
+  }
+
+  async #hideBegun(begun: BegunDelete): Promise<void> {
+    await this.#recording;
+    if (this.#record.begun !== begun) return;
+    this.#hiding ??= this.#flushAndHide(begun).finally(() => {
+      this.#hiding = undefined;
+    });
+    await this.#hiding;
+  }
+
+  async #flushAndHide({ deletion, mark, keptSequence }: BegunDelete): Promise<void> {
+    const { journal, writer, flusher } = this.#deps;
+    const { head } = journal;
+    // A recovery does not find a generation without records, and continues the one before it.
+    if (head.active.firstSequence < keptSequence) writer.roll();
+    const last = head.generations.slice(0, -1).findLast(({ firstSequence }) => firstSequence < keptSequence);
+    if (last !== undefined) await flusher.flushClosed(last);
+    await this.#hide(new Tombstone(deletion), deletion, mark);
+  }
+
   async #hide(tombstone: Tombstone, deletion: Deletion, mark: DeleteMark | undefined): Promise<void> {
-    const { merger, segments, flush, exclusively } = this.#deps;
-    await flush();
+    const { merger, segments, exclusively } = this.#deps;
     const withRetired = await this.#hostsWithRetired(deletion);
     const unfinished = { deletion, mark, ...(withRetired.length > 0 && { withRetired }) };
-    const record = { ...this.#record, unfinished };
+    const record = { mark: this.mark, unfinished };
     await merger.delete(tombstone.deletion.range, async () => {
       // Segments that are flushed from now on have only samples that were written after the delete began.
       const affected: Segment[] = [];
@@ -114,6 +167,7 @@ export class Deleter {
   }
 
   async #finish(): Promise<void> {
+    if (this.#record.begun !== undefined) await this.#hideBegun(this.#record.begun);
     const { unfinished } = this.#record;
     if (unfinished === undefined) return;
     const { deletion, withRetired = [] } = unfinished;

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Series } from "@mon/store";
 import type { Expiry, HostState } from "@mon/store/internal";
-import { applyUpdate, type HostUpdate, withLoadedHosts } from "../deletes/catalogue-update.ts";
+import { type HostUpdate, updateHosts } from "../deletes/update-hosts.ts";
 import type { TrimDeps } from "../trim.ts";
 
 /** The hosts whose outlines are examined between two turns of the event loop. */
@@ -18,7 +18,7 @@ export async function removeExpiredSeries(
   expiry: Expiry,
   previous: Expiry | undefined,
 ): Promise<{ readonly hosts: number; readonly series: number }> {
-  const { catalogue, batches } = deps;
+  const { catalogue } = deps;
   const hostIds: string[] = [];
   const candidates = [...catalogue.hostIds(), ...catalogue.evicted.before(expiry.newestCutoffMs)];
   for (const [index, hostId] of candidates.entries()) {
@@ -30,26 +30,23 @@ export async function removeExpiredSeries(
   const withRetired = new Set<string>();
   for (const [hostId, { oldestMs, untilMs }] of catalogue.retired)
     if (expiry.differsIn({ startMs: oldestMs, endMs: untilMs }, previous)) withRetired.add(hostId);
-  const removed = { hosts: 0, series: 0 };
-  await withLoadedHosts(deps, [...new Set([...hostIds, ...withRetired])], async (page) => {
-    // The retention may have become longer meanwhile.
-    if (deps.expiry()?.retention.id !== expiry.retention.id) return;
-    const updates: HostUpdate[] = [];
-    for (const host of catalogue.hostsOf(page)) {
-      if (host === undefined) continue;
-      const series = expiredSeriesOf(host, expiry);
+  let removedSeries = 0;
+  const updateOf = (host: HostState): HostUpdate[] => {
+    const series = expiredSeriesOf(host, expiry);
+    const change = (): void => {
       if (withRetired.has(host.hostId)) host.retired?.invalidateCount();
-      if (series.length > 0 || withRetired.has(host.hostId)) updates.push({ host, series, lastValues: [] });
-      removed.series += series.length;
-      await nextTurn();
-    }
-    if (updates.length === 0) return;
-    await batches.append((batch) => {
-      for (const update of updates) applyUpdate(deps, batch, update, { removesHost: () => true });
-    });
-    removed.hosts += updates.filter(({ host }) => host.isForgotten).length;
+      removedSeries += series.length;
+    };
+    return series.length > 0 || withRetired.has(host.hostId)
+      ? [{ host, series, lastValues: [], change }]
+      : [];
+  };
+  const removedHosts = await updateHosts(deps, new Set([...hostIds, ...withRetired]), {
+    // The retention may have become longer meanwhile.
+    find: (hosts) => (deps.expiry()?.retention.id === expiry.retention.id ? hosts.flatMap(updateOf) : []),
+    removesHost: () => true,
   });
-  return removed;
+  return { hosts: removedHosts, series: removedSeries };
 }
 
 function expiredSeriesOf(host: HostState, expiry: Expiry): Series[] {

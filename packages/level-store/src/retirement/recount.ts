@@ -1,5 +1,5 @@
 import type { DeletionFilter, HostState, RetiredSeries } from "@mon/store/internal";
-import { applyUpdate, withLoadedHosts } from "../deletes/catalogue-update.ts";
+import { type HostUpdate, updateHosts } from "../deletes/update-hosts.ts";
 import type { TrimDeps } from "../trim.ts";
 import { type RetiredSearchDeps, searchRetired } from "./retired-search.ts";
 
@@ -80,26 +80,33 @@ async function count(deps: RecountDeps, hostIds: readonly string[]): Promise<Map
   return counts;
 }
 
-function apply(
+async function apply(
   deps: RecountDeps,
   counts: ReadonlyMap<string, Count>,
   filter: Pick<DeletionFilter, "removesHost">,
   removed: Removed,
 ): Promise<void> {
-  return withLoadedHosts(deps, [...counts.keys()], async (page) => {
-    // One batch for each host bounds the time for which the event loop is blocked.
-    for (const hostId of page) {
-      const { host, retired, version, needsNewest, series, oldestMs, newestMs } = counts.get(hostId)!;
-      if (host.isForgotten || host.retired !== retired || retired.version !== version) continue;
+  const isCurrent = ({ host, retired, version }: Count): boolean =>
+    !host.isForgotten && host.retired === retired && retired.version === version;
+  const updateOf = (own: Count): HostUpdate => {
+    const { host, retired, needsNewest, series, oldestMs, newestMs } = own;
+    const change = (): void => {
+      if (!isCurrent(own)) return;
       removed.series += Math.max(0, retired.count - series);
       retired.count = series;
       retired.oldestMs = oldestMs;
       retired.isExact = true;
       if (needsNewest) host.lastSeenMs = Math.max(host.newestMs, newestMs);
-      await deps.batches.append((batch) =>
-        applyUpdate(deps, batch, { host, series: [], lastValues: [] }, filter),
-      );
-      if (host.isForgotten) removed.hosts++;
-    }
+    };
+    return { host, series: [], lastValues: [], change };
+  };
+  const removedHosts = await updateHosts(deps, counts.keys(), {
+    find: (hosts) =>
+      hosts
+        .map(({ hostId }) => counts.get(hostId)!)
+        .filter(isCurrent)
+        .map(updateOf),
+    removesHost: (...host) => filter.removesHost(...host),
   });
+  removed.hosts += removedHosts;
 }

@@ -17,6 +17,8 @@ export interface FlusherDeps extends HostWriterDeps {
   readonly resumption: Pick<Resumption, "check">;
   readonly retirer: Pick<Retirer, "retire">;
   readonly buffers: BufferPool;
+  /** Resolves when a generation may be flushed. A failure counts as one of the flush. */
+  readonly beforeFlush: (generation: Generation) => Promise<void>;
   /** All records of the journal up to this sequence are flushed already. */
   readonly flushedSequence: number;
   readonly now: () => number;
@@ -72,14 +74,19 @@ export class Flusher {
     return this.#progress.promise;
   }
 
-  /** Waits until all generations that are closed now are flushed. @throws {StoreError} STORE_UNAVAILABLE when that fails */
-  async flushClosed(): Promise<void> {
-    const last = this.#deps.journal.head.generations.at(-2)?.lastSequence;
+  /**
+   * Waits until closed generations are flushed.
+   *
+   * @param last - the last of them; by default all that are closed now
+   * @throws {StoreError} STORE_UNAVAILABLE when that fails
+   */
+  async flushClosed(
+    last: Generation | undefined = this.#deps.journal.head.generations.at(-2),
+  ): Promise<void> {
     for (;;) {
       if (this.#stop.signal.aborted) throw notOpen();
       this.begin();
-      const { closed } = this.#deps.journal.head;
-      if (last === undefined || closed === undefined || closed.lastSequence > last) return;
+      if (last === undefined || !this.#deps.journal.head.generations.includes(last)) return;
       await this.progress();
       if (this.#failure === undefined) continue;
       throw new StoreError("STORE_UNAVAILABLE", "the journal could not be flushed", {
@@ -96,6 +103,7 @@ export class Flusher {
       const generation = journal.head.closed;
       try {
         await this.#deps.merger.waitForBacklog();
+        await this.#deps.beforeFlush(generation);
         await exclusively(() => this.#flush(generation));
         this.#failure = undefined;
         backoff.reset();

@@ -58,6 +58,8 @@ export class Writer {
   readonly #deps: WriterDeps;
   /** Resolves when paused writers may resume. */
   #paused: Promise<void> | undefined;
+  /** The hosts to which the pause is limited. */
+  #pausedHostIds: ReadonlySet<string> | undefined;
   /** The size of the writes that are waiting for a flush. */
   #waitingBytes = 0;
 
@@ -65,10 +67,11 @@ export class Writer {
     this.#deps = deps;
   }
 
-  /** Pauses writers. @returns a function that resumes them */
-  pause(): () => void {
+  /** Pauses all writes, or those that have one of some hosts. @returns a function that resumes them */
+  pause(hostIds?: ReadonlySet<string>): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#paused = promise;
+    this.#pausedHostIds = hostIds;
     return () => {
       this.#paused = undefined;
       resolve();
@@ -141,7 +144,9 @@ export class Writer {
 
   /** Returns each fragment's host, with undefined for new hosts. The whole result is undefined if the write has to wait. */
   #hostsFor(fragments: readonly Fragment[]): (WriterHost | undefined)[] | undefined {
-    return this.#paused === undefined && !this.isFull ? this.#deps.cache.hostsOf(fragments) : undefined;
+    const isPaused =
+      this.#paused !== undefined && fragments.some(({ hostId }) => this.#pausedHostIds?.has(hostId) ?? true);
+    return isPaused || this.isFull ? undefined : this.#deps.cache.hostsOf(fragments);
   }
 
   /**
@@ -203,7 +208,7 @@ export class Writer {
     return active.count > 0 && Math.abs(this.#deps.now() - active.begunMs) >= this.#deps.generationAgeMs;
   }
 
-  /** Closes the active generation and starts to flush it. No other generation may be closed. */
+  /** Closes the active generation and starts to flush it. Writes wait while too many are closed. */
   roll(): void {
     const { journal, newGeneration, flusher } = this.#deps;
     journal.roll(newGeneration(journal.nextSequence, journal.head.active.count));

@@ -83,6 +83,13 @@ export interface Trimmed {
   readonly retiredSeries?: number;
 }
 
+/** See {@link Catalogue.replaceLastValues}. */
+export interface LastValueUpdate {
+  readonly host: HostState;
+  readonly series: readonly Series[];
+  readonly lastValues: readonly LatestSample[];
+}
+
 /** The cost of dropping a series, in steps: building its key, and updating the caller's record of it. */
 const dropSteps = 2 * keySteps;
 /** The maximum number of series that one part of a trim drops from one host. They use up the part's budget. */
@@ -482,17 +489,18 @@ export class Catalogue {
   }
 
   /**
-   * Replaces the last values of some series of a host, also by older ones, after samples were deleted. The host stays.
+   * Replaces the last values of some series of some hosts, also by older ones, after samples were deleted. A series that has none in
+   * `lastValues` is removed. The hosts stay. Each postings list changes once, so many hosts should be passed together.
    *
-   * @param lastValues - the new last values; a series that has none here is removed
-   * @returns the keys of the removed series
+   * @returns the keys of the removed series by host id
    */
-  replaceLastValues(
-    host: HostState,
-    series: readonly Series[],
-    lastValues: readonly LatestSample[],
-  ): readonly string[] {
-    if (series.length === 0) return [];
+  replaceLastValues(updates: Iterable<LastValueUpdate>): Trimmed["series"] {
+    const removal = new Removal();
+    for (const update of updates) if (update.series.length > 0) this.#replaceLastValues(update, removal);
+    return this.#remove(removal).series;
+  }
+
+  #replaceLastValues({ host, series, lastValues }: LastValueUpdate, removal: Removal): void {
     const numbers = new Set(series.map((one) => this.table.find(one)));
     this.#dropLastValues(host, numbers);
     for (const sample of lastValues) {
@@ -502,9 +510,7 @@ export class Catalogue {
     }
     // A retired series may have the newest sample. The store finds that out when it counts them again.
     host.lastSeenMs = Math.max(host.newestMs, Math.min(host.lastSeenMs, host.retired?.untilMs ?? 0));
-    const removal = new Removal();
     removal.add(host, host.dropSeries(numbers), this.table);
-    return this.#remove(removal).series.get(host.hostId)!;
   }
 
   #dropLastValues(host: HostState, numbers: ReadonlySet<number>): void {

@@ -58,6 +58,7 @@ export class ConflictGuard {
   readonly #budget: TimeBudget;
   /** Changes when a delete begins or ends. */
   #deleteSteps = 0;
+  #runningDeletes = 0;
   #lastConflictMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: ConflictGuardDeps) {
@@ -91,7 +92,10 @@ export class ConflictGuard {
     const second = await write(
       suspects.map(({ fragment, conflicts }) => withStoredValues(fragment, conflicts)),
       // A stored value that is written again would undo its delete (P9).
-      (fragment) => (this.#deleteSteps === deleteSteps || given.has(fragment) ? undefined : deleting),
+      (fragment) =>
+        (this.#deleteSteps === deleteSteps && this.#runningDeletes === 0) || given.has(fragment)
+          ? undefined
+          : deleting,
     );
     for (const [at, { index, conflicts }] of suspects.entries()) {
       const fate = second[at]!;
@@ -103,7 +107,13 @@ export class ConflictGuard {
   /** Runs a delete of the store. */
   async whileDeleting(remove: () => Promise<void>): Promise<void> {
     this.#deleteSteps++;
-    await remove().finally(() => this.#deleteSteps++);
+    this.#runningDeletes++;
+    try {
+      await remove();
+    } finally {
+      this.#deleteSteps++;
+      this.#runningDeletes--;
+    }
   }
 
   get #isStrict(): boolean {

@@ -13,7 +13,8 @@ const lookBacksMs = [blockMs, 24 * blockMs, Number.POSITIVE_INFINITY];
 /** Lists the series of a host whose last value a deletion covers, or that have none. */
 export function seriesWithDeletedLastValue(host: HostState, filter: DeletionFilter): Series[] {
   const matching = [...host.series].filter((series) => filter.matches(host.hostId, series));
-  if (matching.length === 0) return [];
+  if (matching.length === 0 || (filter.covers(allTime.startMs) && filter.covers(allTime.endMs)))
+    return matching;
   const kept = host.latest().samples.filter(({ timestampMs }) => !filter.covers(timestampMs));
   const keys = new Set(kept.map(seriesKey));
   return matching.filter((series) => !keys.has(seriesKey(series)));

@@ -506,8 +506,8 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   /** Checks whether the store accepts writes. Heartbeats report the result to the other brokers. */
   async #checkStore(): Promise<void> {
     try {
-      const isDeleting = this.#server.isServing && !this.#rings.view.isInStep;
-      // Writes wait for a short delete, and go to other members during a long one.
+      const isDeleting = this.#server.isServing && !this.#rings.view.takesWrites;
+      // Writes wait briefly for a delete to begin, and go to other members if that takes long.
       const deleting = isDeleting && this.#wasDeleting ? "a delete is being applied" : undefined;
       this.#wasDeleting = isDeleting;
       this.#storeProblem = (await this.#deps.store.stats()).unavailable ?? deleting;

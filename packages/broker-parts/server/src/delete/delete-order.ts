@@ -86,7 +86,8 @@ export async function carryOut(
   const leave = await deps.deleteLimiter.wait(AbortSignal.any([signal, AbortSignal.timeout(deps.timeoutMs)]));
   try {
     // A regular expression that is too slow for some label must fail here, not in every store after the delete is committed.
-    for await (const _ of selection.list(deps.source.view(), { signal }));
+    if (deletion.selectors.flat().some(({ type }) => type.endsWith("~")))
+      for await (const _ of selection.list(deps.source.view(), { signal }));
     return await deps.deleteSamples(deletion);
   } finally {
     leave();
