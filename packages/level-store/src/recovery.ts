@@ -284,7 +284,7 @@ class Recovery {
         hostOf(this.#hosts, host.hostId).change(this.#deps.nowMs);
         for (const [index, series] of chunk.series.entries()) {
           if (this.#catalogue.addSeries(host, series))
-            hostOf(this.#hosts, host.hostId).unrecorded.push(series);
+            hostOf(this.#hosts, host.hostId).addUnrecorded([series]);
           try {
             noteLastValues(host, chunk.column(index));
           } catch (error) {
@@ -310,7 +310,7 @@ class Recovery {
           const isRetired =
             retired !== undefined && hasInstance(column.series) && !host.series.has(column.series);
           if (isRetired && column.timestampsMs.at(-1)! <= retired.untilMs) continue;
-          if (this.#catalogue.addSeries(host, column.series)) writerHost.unrecorded.push(column.series);
+          if (this.#catalogue.addSeries(host, column.series)) writerHost.addUnrecorded([column.series]);
           noteLastValues(host, column);
         }
       }
@@ -332,7 +332,7 @@ class Recovery {
           try {
             if (slotsOf(fragment) !== undefined || beginsWithInstance(fragment.bytes))
               return this.#catalogue.admitBySeries(fragment, false).found;
-            host.unrecorded.push(...this.#catalogue.observe(fragment).newSeries);
+            host.addUnrecorded(this.#catalogue.observe(fragment).newSeries);
           } catch (error) {
             // The fragment was validated before it was written, so an error means damage.
             this.#noteUnreadable(error instanceof Error ? error.message : String(error));

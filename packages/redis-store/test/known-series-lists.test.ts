@@ -74,7 +74,7 @@ it("has one shape for a list of series, whatever their values are", () => {
 
 it("finds the list of a scrape by its slots, also after the list was evicted", () => {
   const seriesLists = new KnownSeriesLists();
-  const dictionary = new SeriesDictionary();
+  const dictionary = new SeriesDictionary("h");
   const scrape = (instance: string, values: Record<string, number>) => {
     const labels = [{ name: "instance", value: instance }];
     const bytes = encodeSamples(

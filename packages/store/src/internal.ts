@@ -38,7 +38,12 @@ export { MetricTally } from "./catalogue/metric-tally.ts";
 export { countOf as countOfPostings } from "./catalogue/postings.ts";
 export { type RetiredOutline, RetiredSeries, type RetirementAges } from "./catalogue/retired-series.ts";
 export { selectSeriesInTurns } from "./catalogue/selection.ts";
-export { type SampleSlots, SeriesDictionary } from "./catalogue/series-dictionary.ts";
+export {
+  DictionaryMemory,
+  type SampleSlots,
+  SeriesDictionary,
+  slotNote,
+} from "./catalogue/series-dictionary.ts";
 export { instanceCounterWord, longHashWords, mixFirst, mixSecond } from "./catalogue/series-hash.ts";
 export {
   beginsWithInstance,
@@ -91,7 +96,6 @@ export {
   wordsOf,
 } from "./fragment/fragment-columns.ts";
 export { hashedSamplesOf } from "./fragment/hashed-samples.ts";
-export type { ValueLocation } from "./fragment/newest-fragment.ts";
 export { isIntact, type Piece, type PieceName } from "./fragment/piece.ts";
 export {
   allocateSlots,

@@ -1,9 +1,8 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { Catalogue } from "../src/catalogue/catalogue.ts";
-import { SeriesDictionary } from "../src/catalogue/series-dictionary.ts";
+import { DictionaryMemory, SeriesDictionary } from "../src/catalogue/series-dictionary.ts";
 import { SeriesFilter } from "../src/catalogue/series-filter.ts";
-import { SharedTexts } from "../src/catalogue/shared-texts.ts";
 import { compileMatchers, decodeSamples, fragmentFromSamples, seriesKey } from "../src/index.ts";
 
 const label = fc.record({
@@ -22,7 +21,7 @@ const reports = fc.array(fc.uniqueArray(sample, { selector: seriesKey, minLength
 it("gives back the last value of each series since an instant, whichever texts they share", () => {
   fc.assert(
     fc.property(reports, fc.nat(4), (all, sinceMs) => {
-      const dictionary = new SeriesDictionary();
+      const dictionary = new SeriesDictionary("h");
       const expected = new Map<string, unknown>();
       for (const [timestampMs, samples] of all.entries()) {
         const { bytes } = fragmentFromSamples("h", timestampMs, samples);
@@ -42,12 +41,66 @@ it("gives back the last value of each series since an instant, whichever texts t
   );
 });
 
-it("stores a text once, and takes no other text with its hash for it", () => {
-  const source = new DataView(new TextEncoder().encode("first,other,first").buffer);
-  const texts = new SharedTexts();
-  const places = [0, 12, 6].map((start) => texts.add(source, start, 5, 7));
-  expect(places).toEqual([0, 0, 5]);
-  expect(new SharedTexts().add(source, 6, 5, 7)).toBe(0);
+function write(dictionary: SeriesDictionary, timestampMs: number, names: readonly string[]) {
+  const samples = names.map((name) => ({
+    name,
+    labels: { instance: dictionary.hostId },
+    value: timestampMs,
+  }));
+  const { bytes } = fragmentFromSamples("h", timestampMs, samples);
+  const found = dictionary.find(bytes);
+  if (!found.isKnown) dictionary.add(bytes, found, () => ({ number: 0, flags: 0 }));
+  dictionary.update(found, timestampMs);
+}
+
+const contentOf = (dictionary: SeriesDictionary) =>
+  [...dictionary.fragments()]
+    .flatMap(({ bytes }) => decodeSamples(bytes))
+    .map(({ name, labels, value }) => `${name} ${labels[0]!.value} ${value}`)
+    .sort();
+
+it("stores the labels that its series share once", () => {
+  const [short, long] = ["a", "a".repeat(101)].map((hostId) => new SeriesDictionary(hostId));
+  for (const dictionary of [short!, long!]) for (const name of ["x", "y", "z"]) write(dictionary, 1, [name]);
+  expect(long!.memoryBytes - short!.memoryBytes).toBe(100);
+});
+
+it("keeps the series of hosts apart that share memory and grow in turn", () => {
+  const steps = fc.array(fc.tuple(fc.nat(5), fc.uniqueArray(fc.nat(150), { minLength: 1, maxLength: 30 })), {
+    maxLength: 60,
+    size: "max",
+  });
+  fc.assert(
+    fc.property(steps, (writes) => {
+      const memory = new DictionaryMemory();
+      const hosts = Array.from({ length: 6 }, (_, i) => ({
+        dictionary: new SeriesDictionary(`h${i}`, memory),
+        expected: new Map<string, string>(),
+      }));
+      for (const [step, [host, numbers]] of writes.entries()) {
+        const names = numbers.map((number) => `metric_${number}`);
+        write(hosts[host]!.dictionary, step + 1, names);
+        for (const name of names) hosts[host]!.expected.set(name, `${name} h${host} ${step + 1}`);
+      }
+      for (const { dictionary, expected } of hosts)
+        expect(contentOf(dictionary)).toEqual([...expected.values()].sort());
+    }),
+    { numRuns: 30, seed: 1 },
+  );
+});
+
+it("leaves the memory of hosts that have gone, and lets those be read", () => {
+  const memory = new DictionaryMemory();
+  const all = Array.from({ length: 10_000 }, (_, i) => new SeriesDictionary(`h${i}`, memory));
+  for (const dictionary of all) write(dictionary, 1, ["a", "b"]);
+  const staying = all.filter((_, i) => i % 100 === 0);
+  const blocks = () => new Set(staying.map(({ texts }) => texts)).size;
+  expect(blocks()).toBeGreaterThan(8);
+  for (const dictionary of all) if (!staying.includes(dictionary)) dictionary.release();
+  for (const dictionary of staying) write(dictionary, 2, ["a"]);
+  expect(blocks()).toBeLessThanOrEqual(2);
+  expect(contentOf(all[100]!)).toEqual(["a h100 2", "b h100 1"]);
+  expect(contentOf(all[101]!)).toEqual(["a h101 1", "b h101 1"]);
 });
 
 it("gives the last values of each metric that a filter lists", () => {

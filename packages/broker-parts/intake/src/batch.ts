@@ -58,8 +58,8 @@ export interface ReadBatch {
 /** A report in any of the forms that the intake reads. */
 export type AnyReport = Uint8Array | PlainReport | SlotReport;
 
-/** Sizes the host cache: one entry per `layoutBytes` of the layout cache's budget, but at least `min` and at most `max`. */
-const cachedHosts = { layoutBytes: 512, min: 4_096, max: 65_536 } as const;
+/** The size of the host cache, which then takes up to 3 MiB. */
+const cachedHosts = 32_768;
 /**
  * Layouts of larger scrapes are not cached: each host has its own, and caching one costs as much as validating several reports.
  */
@@ -96,7 +96,7 @@ export class BatchReader {
   readonly #dictionaries: HostDictionaries;
   readonly #finder = new SlotFinder();
   readonly #checker: SlotChecker;
-  readonly #hosts: KnownHosts;
+  readonly #hosts = new KnownHosts(cachedHosts);
   readonly #words = new WordBuffer();
   readonly #pool = new BatchBuffers();
   readonly #plainWriter = new PlainSampleWriter();
@@ -122,8 +122,6 @@ export class BatchReader {
     this.#layouts = new KnownLayouts(layoutBytesMax, rules, ranges);
     this.#dictionaries = dictionaries;
     this.#checker = new SlotChecker(rules, ranges);
-    const hosts = layoutBytesMax / cachedHosts.layoutBytes;
-    this.#hosts = new KnownHosts(Math.min(cachedHosts.max, Math.max(cachedHosts.min, hosts)));
   }
 
   /**

@@ -77,9 +77,7 @@ export function isSameText(
 
 /** Decodes bytes that are known to be ASCII. */
 export function asciiText(bytes: Uint8Array, start: number, end: number): string {
-  let text = "";
-  for (let i = start; i < end; i++) text += String.fromCharCode(bytes[i]!);
-  return text;
+  return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString("latin1");
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });

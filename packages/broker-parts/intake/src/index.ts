@@ -25,7 +25,7 @@ export type {
   HistogramSeries,
   SentHistogram,
 } from "./histograms/histogram-series.ts";
-export { HostNames, hostLabelNames } from "./host-names.ts";
+export { hostLabelNames } from "./host-labels.ts";
 export type { HostLookup } from "./instance-guard.ts";
 export {
   Intake,
@@ -57,6 +57,5 @@ export type {
 export { RejectionLog } from "./rejection-log.ts";
 export { defaultRules, type IntakeRules, matchesGlob } from "./rules.ts";
 export type { SlotReport } from "./slots/slot-report.ts";
-export { SlotSuccessors } from "./slots/slot-successors.ts";
 export { storedOf } from "./stored-fragments.ts";
 export type { TimeJudge } from "./time-judge.ts";

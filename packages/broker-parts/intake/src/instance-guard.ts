@@ -1,3 +1,4 @@
+import { hostIdFromAddress } from "@mon/base/internal";
 import { decodeSamples, type Fragment, fragmentFromSamples } from "@mon/store";
 import {
   compareRuns,
@@ -11,7 +12,6 @@ import {
 } from "@mon/store/internal";
 import type { ReadBatch } from "./batch.ts";
 import { utf8Text } from "./characters.ts";
-import { HostNames } from "./host-names.ts";
 import type { Refusal } from "./outcome.ts";
 import type { Rejection } from "./reason.ts";
 
@@ -30,7 +30,6 @@ const lookupsAtOnce = 16;
 export class InstanceGuard {
   readonly #lookUp: HostLookup;
   readonly #monotonicNow: () => number;
-  readonly #names = new HostNames();
   readonly #ofLayouts = new WeakMap<Layout, readonly string[]>();
   /** The slots whose `instance` names no other host than that of their dictionary. */
   readonly #harmless = new SlotSet();
@@ -114,7 +113,7 @@ export class InstanceGuard {
   #hostNamedBy(instance: string): string {
     if (instance === noInstance) return "";
     // `idOf` truncates ids to 127 characters, so a valid id of the maximum length, 128, is used as it is.
-    return /^[A-Za-z0-9][\w.-]{127}$/.test(instance) ? instance : this.#names.idOf(instance);
+    return /^[A-Za-z0-9][\w.-]{127}$/.test(instance) ? instance : hostIdFromAddress(instance);
   }
 
   #without(batch: ReadBatch, forbidden: ReadonlySet<string>): ReadBatch {

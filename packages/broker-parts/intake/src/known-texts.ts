@@ -10,20 +10,20 @@ export class KnownTexts<T extends { readonly text: Uint8Array }> {
 
   /** Returns the entry whose key equals `bytes[start, end)`. O(end − start). */
   find(bytes: Uint8Array, start: number, end: number): T | undefined {
-    const known = this.#byHash.get(hashOf(bytes, start, end));
+    const known = this.#byHash.get(hashOfText(bytes, start, end));
     return known !== undefined && isSame(known.text, bytes, start, end) ? known : undefined;
   }
 
   /** Adds an entry. It replaces one with the same hash. */
   add(known: T): T {
     if (this.#byHash.size >= this.#capacity) this.#byHash.clear();
-    this.#byHash.set(hashOf(known.text, 0, known.text.length), known);
+    this.#byHash.set(hashOfText(known.text, 0, known.text.length), known);
     return known;
   }
 }
 
-/** FNV-1a. */
-function hashOf(bytes: Uint8Array, start: number, end: number): number {
+/** FNV-1a, which for the id of a host equals its `hostHash`. */
+export function hashOfText(bytes: Uint8Array, start: number, end: number): number {
   let hash = 0x811c9dc5;
   for (let i = start; i < end; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
   return hash;

@@ -9,7 +9,7 @@ import { repeatKeyOf } from "../src/deduplicator.ts";
 import { Intake } from "../src/intake.ts";
 import { resolveRules } from "../src/rules.ts";
 import { HostDictionaries } from "../src/slots/host-dictionaries.ts";
-import { SlotOrder } from "../src/slots/slot-order.ts";
+import { canonicalPlaces } from "../src/slots/slot-order.ts";
 import { mutate, mutations } from "./support/mutations.ts";
 import { encodeReport } from "./support/reports.ts";
 import { allRules, contentsOf } from "./support/scrapes.ts";
@@ -190,7 +190,7 @@ describe("the intake's own dictionaries", () => {
   const known = (dictionaries: HostDictionaries) => hostIds.filter((id) => dictionaries.find(id, now));
 
   it("keep the hosts that they have when they are full, and make room when those fall silent", () => {
-    const dictionaries = new HostDictionaries(30_000);
+    const dictionaries = new HostDictionaries(8_000);
     dictionaries.advance(now);
     for (const hostId of [...hostIds, ...hostIds]) dictionaries.learn(hostId, now, bytes);
     const first = known(dictionaries);
@@ -209,8 +209,7 @@ it("sorts slots as their bytes are sorted, while the dictionary grows", () => {
   const series = fc.record({ name: text, labels: fc.dictionary(text, text, { maxKeys: 3 }) });
   fc.assert(
     fc.property(fc.array(fc.array(series, { minLength: 1, maxLength: 20 }), { minLength: 10 }), (rounds) => {
-      const dictionary = new SeriesDictionary();
-      const order = new SlotOrder();
+      const dictionary = new SeriesDictionary("h");
       const all = new Map<string, { name: string; labels: Record<string, string>; value: number }>();
       const slotOf = new Map<string, number>();
       for (const round of rounds) {
@@ -222,7 +221,7 @@ it("sorts slots as their bytes are sorted, while the dictionary grows", () => {
           slotOf.set(`${bytes}`, found.slots[0]!);
         }
         const slots = Int32Array.from(slotOf.values()).reverse();
-        const places = order.placesOf(dictionary, slots, slots.length) ?? [...slots.keys()];
+        const places = canonicalPlaces(dictionary, slots, slots.length) ?? [...slots.keys()];
         const sorted = decodeSamples(fragmentFromSamples("h", now, [...all.values()]).bytes);
         expect(places.map((place) => slots[place])).toEqual(sorted.map(({ value }) => value));
       }

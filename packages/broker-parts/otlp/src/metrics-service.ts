@@ -1,12 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import {
-  type Collision,
-  type DescribeMetrics,
-  HostNames,
-  type ProtocolIntake,
-  type RejectionDetail,
-} from "@mon/intake";
+import { hostIdFromAddress } from "@mon/base/internal";
+import type { Collision, DescribeMetrics, ProtocolIntake, RejectionDetail } from "@mon/intake";
 import type {
   ExportMetricsServiceRequest,
   ExportMetricsServiceResponse,
@@ -81,7 +76,6 @@ const partSamplesMax = 5_000;
 /** Handles export requests for both gRPC and HTTP. */
 export class MetricsExport {
   readonly #deps: OtlpDeps;
-  readonly #hosts = new HostNames();
   readonly #sharedSeries: SharedSeriesDetector;
   readonly #writers: SupersededWriters;
   readonly #deltas = new DeltaMerger();
@@ -117,7 +111,7 @@ export class MetricsExport {
     const isAllowed = ({ hostId }: Resource): boolean => caller?.mayReportFor?.(hostId) !== false;
     const points = translate(request, {
       ...this.#optionsFor(change),
-      fallbackHost: this.#hosts.idOf(caller?.name ?? ""),
+      fallbackHost: hostIdFromAddress(caller?.name ?? ""),
       isSuperseded: (resource, sent) => isAllowed(resource) && this.#writers.isSuperseded(resource, sent),
       reject,
       warn: (message) => result.warn(message),
@@ -161,7 +155,6 @@ export class MetricsExport {
       streamLabels: streamLabels ?? [],
     };
     return {
-      hosts: this.#hosts,
       keepsNames: deps.keepsNames?.() ?? false,
       promoteResourceAttributes,
       histogramRanges,

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import type { HostNames } from "@mon/intake";
+import { hostIdFromAddress } from "@mon/base/internal";
 import type { KeyValue } from "@mon/proto/internal";
 import { noInstance } from "@mon/store/internal";
 import { hashOfText } from "./hashes.ts";
@@ -36,7 +36,6 @@ const placeKeys: readonly string[] = [
 
 /** How resources are read. */
 export interface ResourceOptions {
-  readonly hosts: HostNames;
   /** The host id for resources whose attributes name no host or service. */
   readonly fallbackHost: string;
   /** Further attributes that become labels of every series of their resource. */
@@ -91,7 +90,7 @@ export class Resource {
       .join("/");
     // Without the host, one service on many hosts would be one series.
     this.#instance = instanceId || host || noInstance;
-    const hostIds = [host, instanceId, this.#job].map((name) => options.hosts.idOf(name));
+    const hostIds = [host, instanceId, this.#job].map((name) => hostIdFromAddress(name));
     this.hostId = hostIds.find((id) => id !== "") ?? options.fallbackHost;
     this.isInstance = (instanceId || textOfKey("k8s.pod.name") || textOfKey("k8s.pod.uid")) !== "";
     const isPromoted = ({ key, value }: KeyValue): boolean =>

@@ -1,12 +1,6 @@
 import type { IncomingMessage } from "node:http";
-import {
-  type ByteBudget,
-  type DescribeMetrics,
-  HostNames,
-  type ProtocolIntake,
-  type Rejection,
-  type RejectionDetail,
-} from "@mon/intake";
+import { hostIdFromAddress } from "@mon/base/internal";
+import type { ByteBudget, DescribeMetrics, ProtocolIntake, Rejection, RejectionDetail } from "@mon/intake";
 import { type Caller, type Route, stopping } from "@mon/rpc";
 import { readCompressed } from "./body.ts";
 import { buffers } from "./buffers.ts";
@@ -55,7 +49,6 @@ const accepted =
  * @see https://prometheus.io/docs/specs/prw/remote_write_spec_2_0/
  */
 export function createRemoteWrite(deps: RemoteWriteDeps): Route {
-  const hosts = new HostNames();
   const recent = new RecentMetadata();
   const scheduler = new PartScheduler();
   const sampler = new PairSampler();
@@ -92,7 +85,7 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       const bytes = (await filter?.apply()) ?? body.bytes;
       if (filter?.hasReplicas !== true)
         for (const sighting of sampler.inspect(bytes, version, performance.now())) haPairs?.sighted(sighting);
-      write = new WriteRequest(bytes, version, hosts, hosts.idOf(caller.name), recent);
+      write = new WriteRequest(bytes, version, hostIdFromAddress(caller.name), recent);
       using tables = new HostTables(bytes);
       const submit = (part: RequestPart): Promise<PartOutcome> =>
         submitPart(deps.intake, part, caller, filter?.hasReplicas === true);

@@ -1,5 +1,4 @@
-import { copyBytes, Memory } from "@mon/base/internal";
-import type { HostNames } from "@mon/intake";
+import { copyBytes, hostIdFromAddress, Memory } from "@mon/base/internal";
 import { isSameBytes, noInstance, tag } from "@mon/store/internal";
 import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
 import { MalformedRequest } from "./proto-reader.ts";
@@ -24,7 +23,6 @@ const seriesBytesMax = 4_194_304;
 export class SentSeries {
   readonly #bytes: Buffer;
   readonly #source: Memory;
-  readonly #hosts: HostNames;
   readonly #fallbackHost: string;
   #nameStart = 0;
   #nameEnd = 0;
@@ -40,10 +38,9 @@ export class SentSeries {
   readonly #last: { hostId: string; start: number; end: number };
 
   /** @param fallbackHost - for series without a label that names a host */
-  constructor(request: Buffer, hosts: HostNames, fallbackHost: string) {
+  constructor(request: Buffer, fallbackHost: string) {
     this.#bytes = request;
     this.#source = new Memory(request);
-    this.#hosts = hosts;
     this.#fallbackHost = fallbackHost;
     this.#last = { hostId: fallbackHost, start: 0, end: 0 };
   }
@@ -92,7 +89,7 @@ export class SentSeries {
       last.start = this.#hostStart;
       last.end = this.#hostEnd;
       last.hostId =
-        this.#hosts.idOf(this.#bytes.toString("utf8", last.start, last.end)) || this.#fallbackHost;
+        hostIdFromAddress(this.#bytes.toString("utf8", last.start, last.end)) || this.#fallbackHost;
     }
     return last.hostId;
   }

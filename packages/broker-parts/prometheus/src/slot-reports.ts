@@ -5,13 +5,13 @@ import {
   fieldEnd,
   type SampleSlots,
   type SeriesDictionary,
+  slotNote,
   varintEnd,
 } from "@mon/store/internal";
 import { matchSeries } from "./match-series.ts";
 import { SentSample } from "./sent-sample.ts";
 import type { SentSeries } from "./sent-series.ts";
 import { writeTags } from "./series-labels.ts";
-import { SeriesOrder } from "./series-order.ts";
 
 /** A part of a request whose series all have slots. */
 export interface SlotPart {
@@ -23,9 +23,7 @@ export interface SlotPart {
 
 /** A host of the current part that has a dictionary. */
 interface OpenHost {
-  readonly hostId: string;
   readonly dictionary: SeriesDictionary;
-  readonly order: SeriesOrder;
   /** The report that got the last sample. */
   last: OpenReport | undefined;
   /** Its reports by timestamp, once it has more than one. */
@@ -47,7 +45,8 @@ const encoded = new Memory(new Uint8Array(65_536));
 
 /**
  * Gathers the samples of series that are in their host's dictionary, into one report per host and timestamp. Once a series is found, the
- * next ones are expected to follow as they did last time, and are only compared.
+ * next ones are expected to follow as they did last time, and are only compared. A slot is expected only after its series was parsed in
+ * full, and its labels alone named the host. The same labels name the same host again, so they need not be parsed when they match.
  */
 export class SlotReports {
   readonly #request: DataView;
@@ -81,7 +80,7 @@ export class SlotReports {
 
   /** The host of the last series that was found. */
   get hostId(): string | undefined {
-    return this.#host?.hostId;
+    return this.#host?.dictionary.hostId;
   }
 
   /** Must be called before the first sample of each series. */
@@ -114,19 +113,20 @@ export class SlotReports {
     const { byteLength } = request;
     let at = from;
     while (this.#samples < samplesMax && this.#bytes < bytesMax && at + 3 < byteLength) {
-      let slot = host.order.successors[this.#slot]!;
-      if (slot < -1) {
+      const successor = host.dictionary.noteAt(this.#slot, slotNote.successor);
+      const slot = Math.abs(successor) - 1;
+      if (successor < 0) {
         if (2 * this.#samples >= samplesMax || 2 * this.#bytes >= bytesMax) break;
-        host = this.#hostOf(host.order.nextHostId!, host.last!.timestampMs);
-        if (host === undefined) break;
-        slot = host.order.slotOfNextHost(slot, host.hostId);
+        host = this.#hostOf(host.dictionary.nextHostId!, host.last!.timestampMs);
+        // The successor may be meant for another host or dictionary.
+        if (host === undefined || slot >= host.dictionary.size) break;
       }
+      if (slot < 0 || host.dictionary.noteAt(slot, slotNote.namesHost) === 0) break;
       const first = request.getUint8(at + 1);
       const second = first < 0x80 ? 0 : request.getUint8(at + 2);
       const start = at + (first < 0x80 ? 2 : 3);
       const end = start + (first & 0x7f) + (second << 7);
-      if (slot < 0 || request.getUint8(at) !== writeTags[1].series || second >= 0x80 || end > byteLength)
-        break;
+      if (request.getUint8(at) !== writeTags[1].series || second >= 0x80 || end > byteLength) break;
       const labelsEnd = matchSeries(request, start, end, host.dictionary, slot);
       if (labelsEnd < 0 || sample.readUsual(labelsEnd, end) !== end || sample.timestampMs === 0) break;
       this.#host = host;
@@ -147,7 +147,7 @@ export class SlotReports {
     this.#samples = this.#bytes = 0;
     if (samples === 0) return undefined;
     const slotReports = open.map(({ host, timestampMs, count }) => ({
-      hostId: host.hostId,
+      hostId: host.dictionary.hostId,
       timestampMs,
       slots: allocateSlots(host.dictionary, count),
     }));
@@ -166,7 +166,7 @@ export class SlotReports {
   }
 
   #lookUp(hostId: string, timestampMs: number, series: SentSeries): boolean {
-    const host = this.#host?.hostId === hostId ? this.#host : this.#hostOf(hostId, timestampMs);
+    const host = this.hostId === hostId ? this.#host : this.#hostOf(hostId, timestampMs);
     if (host === undefined || series.sampleBytesMax > encoded.bytes.length) return false;
     const end = series.writeSample(encoded, 0, -1);
     const name = varintEnd(encoded.bytes, 1);
@@ -182,8 +182,10 @@ export class SlotReports {
     );
     if (slot < 0) return false;
     if (series.isSelfContained) {
-      if (follows) host.order.successors[this.#slot] = slot;
-      else this.#host?.order.link(this.#slot, host.order, hostId, slot);
+      host.dictionary.setNote(slot, slotNote.namesHost, 1);
+      const previous = this.#host?.dictionary;
+      previous?.setNote(this.#slot, slotNote.successor, follows ? slot + 1 : -slot - 1);
+      if (previous !== undefined && !follows) previous.nextHostId = host.dictionary.hostId;
     }
     this.#host = host;
     this.#slot = slot;
@@ -195,9 +197,7 @@ export class SlotReports {
     if (known !== undefined || this.#hosts.has(hostId)) return known;
     const dictionary = this.#dictionaryOf(hostId, timestampMs);
     const host = dictionary && {
-      hostId,
       dictionary,
-      order: SeriesOrder.of(dictionary),
       last: undefined,
       reports: undefined,
     };

@@ -1,5 +1,5 @@
 import { Memory } from "@mon/base/internal";
-import type { HostNames, MetricMetadata, ProtocolIntake } from "@mon/intake";
+import type { MetricMetadata, ProtocolIntake } from "@mon/intake";
 import { partsOf, type TablePart } from "@mon/intake";
 import { readHistogram } from "./histograms/message.ts";
 import type { HistogramPart, SentHistograms } from "./histograms/sent-histograms.ts";
@@ -53,7 +53,6 @@ export class WriteRequest {
   constructor(
     bytes: Buffer,
     version: WriteVersion,
-    hosts: HostNames,
     fallbackHost: string,
     recent: RecentMetadata = new RecentMetadata(),
   ) {
@@ -65,7 +64,7 @@ export class WriteRequest {
     this.#seriesFields = new ProtoReader(bytes, 0, 0);
     this.#innerFields = new ProtoReader(bytes, 0, 0);
     this.#labels = new SeriesLabels(bytes, version);
-    this.#series = new SentSeries(bytes, hosts, fallbackHost);
+    this.#series = new SentSeries(bytes, fallbackHost);
     this.#metadata = new SentMetadata(bytes, recent);
   }
 

@@ -1,6 +1,5 @@
 import {
   createCounters,
-  HostNames,
   Intake,
   type IntakeDeps,
   type IntakeRules,
@@ -53,10 +52,7 @@ async function setUp({ hasColumns, rules, seriesMax = 1_000, deps }: Setup) {
       const bytes = (version === 1 ? encodeWrite : encodeWrite2)(all);
       using tables = hasColumns ? new HostTables(bytes) : undefined;
       const outcomes: Outcome[] = [];
-      for (const part of new WriteRequest(bytes, version, new HostNames(), "sender").parts(
-        rules?.samplesMax,
-        tables,
-      ))
+      for (const part of new WriteRequest(bytes, version, "sender").parts(rules?.samplesMax, tables))
         outcomes.push(
           "tables" in part
             ? await live.submitTables(part.tables, { mayReportFor, sender })

@@ -1,5 +1,4 @@
 import { pairsAmong, type ReplicaWrite, Sightings } from "@mon/cluster";
-import { HostNames } from "@mon/intake";
 import { describe, expect, it } from "vitest";
 import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/harness/encode-write.ts";
 import { histogramOf } from "../../../../tools/harness/histograms.ts";
@@ -32,7 +31,7 @@ function histograms(labels: SentSeries["labels"], seconds: number[]): SentSeries
 describe.each([1, 2] as const)("remote write %i", (version) => {
   const encode = version === 1 ? encodeWrite : encodeWrite2;
   const parse = (bytes: Buffer) => {
-    const request = new WriteRequest(bytes, version, new HostNames(), "sender");
+    const request = new WriteRequest(bytes, version, "sender");
     return [...request.parts(undefined, undefined, new SentHistograms()), request.metadata];
   };
 

@@ -1,5 +1,4 @@
 import { Readable } from "node:stream";
-import { HostNames } from "@mon/intake";
 import { Labels, type SeriesSamples } from "@mon/promql";
 import { type Histogram, type HistogramSample, histogramRuns, ResetHint } from "@mon/promql/histograms";
 import { histogramToJson } from "@mon/promql/internal";
@@ -26,13 +25,9 @@ describe.each([
 ] as const)("remote write %i", (version, encode) => {
   const requestOf = (histograms: readonly HistogramSample[]) => encode([{ labels, samples: [], histograms }]);
   const partsOf = (bytes: Buffer) =>
-    [
-      ...new WriteRequest(bytes, version, new HostNames(), "sender").parts(
-        undefined,
-        undefined,
-        new SentHistograms(),
-      ),
-    ].map((part) => ("histograms" in part ? part.histograms.flatMap(({ samples }) => samples) : []));
+    [...new WriteRequest(bytes, version, "sender").parts(undefined, undefined, new SentHistograms())].map(
+      (part) => ("histograms" in part ? part.histograms.flatMap(({ samples }) => samples) : []),
+    );
 
   it("decodes histograms of every kind", () =>
     fc.assert(

@@ -1,4 +1,5 @@
-import { HostNames, Intake, type IntakeDeps } from "@mon/intake";
+import { hostIdFromAddress } from "@mon/base/internal";
+import { Intake, type IntakeDeps } from "@mon/intake";
 import { type Fragment, fragmentFromSamples, fragmentId, MemoryStore, seriesKey } from "@mon/store";
 import fc from "fast-check";
 import { expect, it, vi } from "vitest";
@@ -106,13 +107,12 @@ it("stores the same series for the same hosts as remote write, whatever the size
   await fc.assert(
     fc.asyncProperty(sent, fc.constantFrom(1, 2_000, 1e6), async (all, bufferBytesMax) => {
       const [imported, written] = [await setUp({ bufferBytesMax }), await setUp()];
-      const hosts = new HostNames();
       const { submit } = written.intake.forProtocol({ rules: rules });
       // Each sample is a request of its own, because these rules reject a series that a report repeats.
       for (const one of all.flatMap(({ labels, samples }) =>
         samples.map((sample) => ({ labels, samples: [sample] })),
       ))
-        for (const part of new WriteRequest(encodeWrite([one]), 1, hosts, hosts.idOf(caller.name)).parts())
+        for (const part of new WriteRequest(encodeWrite([one]), 1, hostIdFromAddress(caller.name)).parts())
           await submit(part.reports);
       const tally = await imported.run(all.map(samplesOf));
       expect([tally.stored + tally.duplicate, tally.rejected]).toEqual([

@@ -1,4 +1,3 @@
-import { HostNames } from "@mon/intake";
 import { expect, it } from "vitest";
 import {
   encodeFamily,
@@ -11,7 +10,7 @@ import type { WriteVersion } from "../src/series-labels.ts";
 import { WriteRequest } from "../src/write-request.ts";
 
 function metadataOf(bytes: Buffer, version: WriteVersion, recent?: RecentMetadata): unknown {
-  const request = new WriteRequest(bytes, version, new HostNames(), "sender", recent);
+  const request = new WriteRequest(bytes, version, "sender", recent);
   Array.from(request.parts());
   return request.metadata;
 }

@@ -1,4 +1,3 @@
-import { HostNames } from "@mon/intake";
 import { fragmentFromSamples } from "@mon/store";
 import { encodeSlots, fieldEnd, noInstance, SeriesDictionary } from "@mon/store/internal";
 import fc from "fast-check";
@@ -18,7 +17,7 @@ const atMs = 1_800_000_000_000;
 /** Returns each sample with its host and timestamp, or the error. */
 function read(
   bytes: Buffer,
-  dictionary?: SeriesDictionary | Map<string, SeriesDictionary>,
+  dictionary?: (hostId: string) => SeriesDictionary | undefined,
   { version = 1 as 1 | 2, samplesMax = 5_000, sender = "sender" } = {},
 ) {
   const samples: string[] = [];
@@ -30,14 +29,8 @@ function read(
   };
   let withSlots = 0;
   try {
-    const request = new WriteRequest(bytes, version, new HostNames(), sender);
-    // Unless there is a map, all hosts share one dictionary, so that a series would also be found under a wrong host.
-    for (const part of request.parts(
-      samplesMax,
-      undefined,
-      new SentHistograms(),
-      dictionary && ((hostId) => (dictionary instanceof Map ? dictionary.get(hostId) : dictionary)),
-    )) {
+    const request = new WriteRequest(bytes, version, sender);
+    for (const part of request.parts(samplesMax, undefined, new SentHistograms(), dictionary)) {
       if ("samples" in part) expect(part.samples).toBeLessThanOrEqual(samplesMax);
       for (const report of "reports" in part ? part.reports : []) {
         const head = Buffer.from(report);
@@ -56,8 +49,14 @@ function read(
   return { samples: samples.sort(), withSlots };
 }
 
-function dictionaryOf(all: readonly Sent[]) {
-  const dictionary = new SeriesDictionary();
+/** Gives each host a dictionary of all series, so that a series would also be found under a wrong host. */
+function dictionariesOf(all: readonly Sent[]) {
+  const known = new Map<string, SeriesDictionary>();
+  return (hostId: string) => known.get(hostId) ?? known.set(hostId, dictionaryOf(hostId, all)).get(hostId);
+}
+
+function dictionaryOf(hostId: string, all: readonly Sent[]) {
+  const dictionary = new SeriesDictionary(hostId);
   for (const sample of read(encodeWrite(all)).samples) {
     const bytes = Buffer.from(sample.split(" ")[2]!, "hex");
     const found = dictionary.find(bytes);
@@ -111,7 +110,7 @@ it("gives the same samples with slots as without, whatever is known, expected or
       fc.nat(2),
       fc.constantFrom(3, 5_000),
       (all, changed, unknown, samplesMax) => {
-        const dictionary = dictionaryOf(all.slice(unknown));
+        const dictionary = dictionariesOf(all.slice(unknown));
         const bytes = encodeWrite(all);
         // An earlier request, of a sender that has the name of a host, sets the expected order.
         read(bytes, dictionary, { sender: "web-1" });
@@ -132,7 +131,7 @@ it("parses only the first series of a known scrape, also with long labels and a 
     labels: { __name__: "cpu", id: `${i}`.padEnd(200, "x"), instance: "web-1:9100" },
     samples: [[atMs + (i % 7), i % 2] as const],
   }));
-  const dictionary = dictionaryOf(all);
+  const dictionary = dictionariesOf(all);
   read(encodeWrite(all), dictionary);
   const write = vi.spyOn(SentSeries.prototype, "writeSample");
   onTestFinished(() => write.mockRestore());
@@ -147,28 +146,28 @@ it("expects the next host of a shard, and parses again when the order of hosts o
       samples: [[atMs, 1] as const],
     }));
   const hosts = ["web-1", "web-2", "web-3", "web-4"];
-  const dictionaries = new Map(hosts.map((host) => [host, dictionaryOf(scrapeOf(host))]));
+  const dictionaries = new Map(hosts.map((host) => [host, dictionaryOf(host, scrapeOf(host))]));
   const write = vi.spyOn(SentSeries.prototype, "writeSample");
   onTestFinished(() => write.mockRestore());
   const parsedIn = (order: string[]) => {
     const bytes = encodeWrite(order.flatMap(scrapeOf));
     const { samples } = read(bytes);
     write.mockClear();
-    expect(read(bytes, dictionaries)).toEqual({ samples, withSlots: 12 });
+    expect(read(bytes, (hostId) => dictionaries.get(hostId))).toEqual({ samples, withSlots: 12 });
     return write.mock.calls.length;
   };
   expect([parsedIn(hosts), parsedIn(hosts)]).toEqual([12, 1]);
   const reversed = hosts.toReversed();
   expect([parsedIn(reversed), parsedIn(reversed)]).toEqual([4, 1]);
-  dictionaries.set("web-2", dictionaryOf(scrapeOf("web-2")));
+  dictionaries.set("web-2", dictionaryOf("web-2", scrapeOf("web-2")));
   expect([parsedIn(reversed), parsedIn(reversed)]).toEqual([5, 1]);
 });
 
 it("finds series without an instance, which is stored among their other labels", () => {
   const all = [{ labels: { __name__: "job:up", env: "a", job: "node" }, samples: [[atMs, 1] as const] }];
-  const dictionary = new SeriesDictionary();
+  const dictionary = new SeriesDictionary("node");
   const labels = { env: "a", instance: noInstance, job: "node" };
   const { bytes } = fragmentFromSamples("node", atMs, [{ name: "job:up", labels, value: 1 }]);
   dictionary.add(bytes, dictionary.find(bytes), () => ({ number: 0, flags: 0 }));
-  expect(read(encodeWrite(all), dictionary).withSlots).toBe(1);
+  expect(read(encodeWrite(all), () => dictionary).withSlots).toBe(1);
 });

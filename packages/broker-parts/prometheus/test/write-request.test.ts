@@ -1,4 +1,4 @@
-import { BatchReader, defaultRules, HostNames } from "@mon/intake";
+import { BatchReader, defaultRules } from "@mon/intake";
 import { decodeSamples } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -23,8 +23,7 @@ describe.each([
   [1, encodeWrite],
   [2, encodeWrite2],
 ] as const)("a request of version %i", (version, encode) => {
-  const read = (series: readonly SentSeries[]) =>
-    new WriteRequest(encode(series), version, new HostNames(), "sender");
+  const read = (series: readonly SentSeries[]) => new WriteRequest(encode(series), version, "sender");
 
   it("becomes a report for each host and instant, with all labels", () => {
     const load: SentSeries = {
@@ -79,7 +78,7 @@ describe.each([
     const double = Buffer.alloc(8);
     double.writeDoubleLE(123.456);
     bits.copy(request, request.indexOf(double));
-    const [report] = reportsOf(new WriteRequest(request, version, new HostNames(), ""));
+    const [report] = reportsOf(new WriteRequest(request, version, ""));
     expect(report!.samples).toMatchObject([{ name: "up", nan: { high: 0x7ff0_0000, low: 2 } }]);
   });
 
@@ -171,7 +170,7 @@ describe.each([
 
   it("says where it is broken", () => {
     const whole = encode([up]);
-    const cut = new WriteRequest(whole.subarray(0, whole.length - 3), version, new HostNames(), "");
+    const cut = new WriteRequest(whole.subarray(0, whole.length - 3), version, "");
     expect(() => [...cut.parts()]).toThrow(/^byte \d+: a field is longer than its message$/);
   });
 });

@@ -26,7 +26,6 @@ import {
 } from "@mon/store/internal";
 import { getInteger, hostKey, putInteger, space, viewOf } from "../database/key.ts";
 import { jsonOfPayload, jsonPayload } from "../database/record.ts";
-import { free } from "../memory.ts";
 import { RecordDecoder } from "./record-decoder.ts";
 
 /** Samples of one timestamp. */
@@ -69,7 +68,6 @@ export function encodeHostState(host: HostState): Uint8Array {
     bytes.set(instant.bytes, position + 12);
     position += 12 + instant.bytes.length;
   }
-  if (scraped.length > 0) free(scraped[0]!.bytes.buffer);
   return bytes;
 }
 
@@ -186,7 +184,7 @@ function foldLatest(host: HostState, sample: LatestSample): void {
   const key = seriesKey(sample);
   const known = host.unlistedLatest.get(key);
   if (known === undefined || (sample.timestampMs - known.timestampMs || compareSamples(sample, known)) > 0)
-    host.unlistedLatest.set(key, sample);
+    host.setUnlisted(key, sample);
 }
 
 /** Updates a series' last value with the last sample of a column, if that is newer. */

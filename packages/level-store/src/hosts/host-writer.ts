@@ -72,10 +72,8 @@ function* recordsOf(
   if (state === undefined) return;
   const host = hosts.get(hostId);
   if (host !== undefined) {
-    const unrecorded = host.unrecorded;
     // Clearing the list early is safe: if the batch fails, the whole store is reloaded from disk.
-    host.unrecorded = [];
-    for (const series of unrecorded) {
+    for (const series of host.takeUnrecorded()) {
       if (!state.series.has(series)) continue;
       const key = catalogueKey(hostId, seriesKey(series));
       yield [key, sealed(key, encodeSeries(series))];

@@ -1,5 +1,5 @@
 import { type Fragment, StoreError } from "@mon/store";
-import type { Layout, SampleSlots, ValueLocation } from "@mon/store/internal";
+import type { Layout, SampleSlots } from "@mon/store/internal";
 import { sizeOfSamples } from "@mon/store/internal";
 import type { DiskProgress } from "../disk-progress.ts";
 import { failureOf } from "../failure.ts";
@@ -89,7 +89,6 @@ export class Journal {
   #lastStart = 0;
   /** The layout of that entry, if it is the whole fragment that later entries would refer to. */
   #lastWhole: Layout | undefined;
-  readonly #kept = { memory: new DataView(new ArrayBuffer(0)) as DataView, start: 0 };
 
   constructor(deps: JournalDeps, head: Head, position: JournalPosition) {
     this.#deps = deps;
@@ -116,15 +115,8 @@ export class Journal {
   /**
    * Appends a fragment to the open record. If the record already has a fragment with the same layout, only the values are
    * copied.
-   *
-   * @returns the location of the values in that case, valid until the next call
    */
-  append(
-    host: WriterHost,
-    timestampMs: number,
-    bytes: Uint8Array,
-    layout: Layout | undefined,
-  ): ValueLocation | undefined {
+  append(host: WriterHost, timestampMs: number, bytes: Uint8Array, layout: Layout | undefined): void {
     const { hostId } = host;
     const { length } = bytes;
     const commit = this.#roomFor(entrySizeMax(hostId, length));
@@ -145,10 +137,6 @@ export class Journal {
     this.#lastWhole = known === undefined ? layout : undefined;
     host.push(generation, timestampMs, { offset, length, whole: known ?? offset }, layout);
     this.#extend(commit, end, timestampMs);
-    if (known === undefined) return undefined;
-    this.#kept.memory = buffer.view;
-    this.#kept.start = offset;
-    return this.#kept;
   }
 
   /** Appends a fragment as its values, and references to the definitions of its series. It cannot be undone. */
@@ -163,8 +151,8 @@ export class Journal {
     markReferences(buffer, start, columns !== undefined);
     const whole = columns === undefined ? byReference : withColumns;
     host.push(generation, timestampMs, { offset, length, whole }, undefined);
-    const positions = host.definitionsOf(found.dictionary);
-    const end = putReferences(buffer, offset, generation.starts.at(-1)!, found, positions);
+    host.useDictionary(found.dictionary);
+    const end = putReferences(buffer, offset, generation.starts.at(-1)!, found);
     generation.countDefinitions(offset);
     host.noteRuns(found, runCountAt(buffer.view, offset), length);
     this.#extend(commit, end, timestampMs);

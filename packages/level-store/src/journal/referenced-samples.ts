@@ -8,7 +8,7 @@
  */
 
 import { Memory } from "@mon/base/internal";
-import { copySample, fieldEnd, type SampleSlots } from "@mon/store/internal";
+import { copySample, fieldEnd, type SampleSlots, slotNote } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { viewOf } from "../database/key.ts";
 import type { RecordBuffer } from "./buffer-pool.ts";
@@ -43,10 +43,9 @@ export function referencesSizeMax(length: number, { count }: SampleSlots): numbe
 }
 
 /**
- * Writes a fragment as references, and defines the series that its file does not have yet.
+ * Writes a fragment as references, and defines the series that its file does not have yet. The notes of the slots say which it has.
  *
  * @param bufferStart - the position of the buffer's first byte in the file
- * @param positions - the start and the end of each slot's definition in the file, or zeros; new definitions are added to it
  * @returns where it ends
  */
 export function putReferences(
@@ -54,20 +53,19 @@ export function putReferences(
   start: number,
   bufferStart: number,
   { dictionary, count, slots, words }: SampleSlots,
-  positions: Uint32Array,
 ): number {
   let at = start + headBytes;
   let memory: Memory | undefined;
   let lastWhole = -1;
   for (let i = 0; i < count; i++) {
     const slot = slots[i]!;
-    if (positions[2 * slot] !== 0) continue;
+    if (dictionary.noteAt(slot, slotNote.definitionStart) !== 0) continue;
     memory ??= new Memory(bytes);
     const wholeEnd = dictionary.write(slot, view, at);
     const end = lastWhole >= 0 ? shortenDefinition(memory, lastWhole, at, wholeEnd) : wholeEnd;
     if (end === wholeEnd) lastWhole = at;
-    positions[2 * slot] = bufferStart + at;
-    positions[2 * slot + 1] = bufferStart + end;
+    dictionary.setNote(slot, slotNote.definitionStart, bufferStart + at);
+    dictionary.setNote(slot, slotNote.definitionEnd, bufferStart + end);
     at = end;
   }
   view.setUint32(start, count, true);
@@ -76,9 +74,10 @@ export function putReferences(
   const runsAt = at;
   for (let i = 0; i < count; at += runBytes) {
     const first = i;
-    const position = positions[2 * slots[i]!]!;
+    const position = dictionary.noteAt(slots[i]!, slotNote.definitionStart);
     let end = position;
-    for (; i < count && positions[2 * slots[i]!] === end; i++) end = positions[2 * slots[i]! + 1]!;
+    for (; i < count && dictionary.noteAt(slots[i]!, slotNote.definitionStart) === end; i++)
+      end = dictionary.noteAt(slots[i]!, slotNote.definitionEnd);
     view.setUint32(at, position, true);
     view.setUint32(at + 4, end - position, true);
     view.setUint32(at + 8, i - first, true);

@@ -1,5 +1,5 @@
 import type { SampleSlots, SeriesDictionary } from "@mon/store/internal";
-import { allocateSlots } from "@mon/store/internal";
+import { allocateSlots, slotNote } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { WriterHost } from "../write/writer-host.ts";
 import { definitionPositions, type JournalMemory, type SampleRun } from "./referenced-samples.ts";
@@ -27,7 +27,7 @@ export class ReplayedSlots {
       known = { dictionary, positions: [], slots: [] };
       this.#ofHosts.set(host, known);
     }
-    const written = host.definitionsOf(dictionary);
+    host.useDictionary(dictionary);
     let place = 0;
     for (const run of runs) {
       const positions = run.position > (known.positions.at(-1) ?? 0) ? definitionPositions(memory, run) : [];
@@ -35,8 +35,8 @@ export class ReplayedSlots {
         const slot = slots[place + i]!;
         known.positions.push(positions[i]!);
         known.slots.push(slot);
-        written[2 * slot] = positions[i]!;
-        written[2 * slot + 1] = positions[i + 1] ?? run.position + run.length;
+        dictionary.setNote(slot, slotNote.definitionStart, positions[i]!);
+        dictionary.setNote(slot, slotNote.definitionEnd, positions[i + 1] ?? run.position + run.length);
       }
       place += run.count;
     }

@@ -86,7 +86,7 @@ function observe(
   for (const [index, series] of chunk.series.entries()) {
     const isKnown = host.series.has(series);
     if (catalogue.addSeries(host, series)) {
-      hostOf(hosts, hostId).unrecorded.push(series);
+      hostOf(hosts, hostId).addUnrecorded([series]);
       hasChanges = true;
     }
     if (isKnown && (later === undefined || later.has(catalogue.table.find(series)))) continue;

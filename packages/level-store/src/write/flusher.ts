@@ -145,16 +145,11 @@ export class Flusher {
     generation.whenUnread(() => buffers.give(generation.buffers));
   }
 
-  /** Copies the values that the catalogue refers to in the generation, whose memory is reused. */
+  /** Drops what the hosts keep of a generation. */
   async #detach(generation: Generation): Promise<void> {
-    const { buffers, hosts } = generation;
-    const memory = new Set<ArrayBufferLike>(buffers.map(({ bytes }) => bytes.buffer));
     let looked = 0;
-    for (const hostId of hosts.keys()) {
+    for (const hostId of generation.hosts.keys()) {
       this.#deps.hosts.get(hostId)?.leave(generation);
-      for (const shape of this.#deps.catalogue.host(hostId)?.seriesLists ?? []) {
-        if (shape.isIn(memory)) shape.detach();
-      }
       if (++looked % hostsPerTurn === 0) await nextTurn();
     }
   }

@@ -1,7 +1,8 @@
-import { blockMs, type Series } from "@mon/store";
+import { blockMs, blockStart, type Series } from "@mon/store";
 import type { HostRecords, HostState, Layout, SampleSlots, SeriesDictionary } from "@mon/store/internal";
+import { slotNote } from "@mon/store/internal";
 import type { Generation, GenerationHost } from "../head/generation.ts";
-import { assertHostId, HostBlocks } from "../host-blocks.ts";
+import { assertHostId } from "../host-blocks.ts";
 import type { WrittenFragment } from "../journal/written-fragment.ts";
 
 /** What a run of a fragment takes in the journal and in the head's index, and what a definition takes beside its text. */
@@ -11,7 +12,7 @@ const memoryBytes = { run: 48, definition: 44 } as const;
 export class WriterHost {
   readonly hostId: string;
   /** Series that are in the journal and have no `c` record yet. */
-  unrecorded: Series[] = [];
+  #unrecorded: Series[] | undefined;
   inGeneration: GenerationHost | undefined;
   /** The host's state from the last admission, which saves a lookup in the catalogue. */
   state: HostState | undefined;
@@ -22,13 +23,12 @@ export class WriterHost {
   #storedChanges = 0;
   /** The ordinal of the generation last written to. A reference would keep that generation in memory if the host fell silent. */
   #ordinal: number | undefined;
-  readonly #blocks: HostBlocks;
   #blockStartMs = Number.NaN;
   /** The last layout and its number in the generation. */
   #layout: Layout | undefined;
   #layoutNumber = 0;
-  /** For each series of the dictionary, where its name and labels were written in the current journal file. */
-  #definitions: { readonly dictionary: SeriesDictionary; readonly positions: Uint32Array } | undefined;
+  /** The dictionary whose notes say where its series are defined in the current journal file. */
+  #defined: SeriesDictionary | undefined;
   /** The memory that scattered fragments have taken for their runs, less that of the definitions which were repeated for them. */
   #scatteredBytes = 0;
 
@@ -36,7 +36,6 @@ export class WriterHost {
   constructor(hostId: string) {
     assertHostId(hostId);
     this.hostId = hostId;
-    this.#blocks = new HostBlocks(hostId);
   }
 
   get changes(): number {
@@ -46,6 +45,18 @@ export class WriterHost {
   /** Whether the host's current state is saved in LevelDB. */
   get isStored(): boolean {
     return this.#storedChanges === this.#changes;
+  }
+
+  addUnrecorded(series: readonly Series[]): void {
+    if (series.length === 0) return;
+    if (this.#unrecorded === undefined) this.#unrecorded = series.slice();
+    else for (const one of series) this.#unrecorded.push(one);
+  }
+
+  takeUnrecorded(): readonly Series[] {
+    const series = this.#unrecorded ?? [];
+    this.#unrecorded = undefined;
+    return series;
   }
 
   /** Records that the host's state is changing. */
@@ -69,12 +80,12 @@ export class WriterHost {
     if (this.#ordinal !== generation.ordinal) {
       this.#ordinal = generation.ordinal;
       this.#layout = undefined;
-      this.#definitions?.positions.fill(0);
+      this.#defined = undefined;
       this.inGeneration = generation.host(this.hostId);
     }
     // Most fragments of a host fall into the block of the one before.
     if (!(timestampMs >= this.#blockStartMs && timestampMs < this.#blockStartMs + blockMs)) {
-      this.#blockStartMs = this.#blocks.startOf(timestampMs);
+      this.#blockStartMs = blockStart(this.hostId, timestampMs);
     }
     if (layout !== this.#layout) {
       this.#layout = layout;
@@ -87,17 +98,14 @@ export class WriterHost {
   /** Drops what refers to a flushed generation. A host that has left would otherwise keep its layout, a few KiB, until it is evicted. */
   leave(generation: Generation): void {
     if (this.#ordinal !== generation.ordinal) return;
-    this.#ordinal = this.#layout = this.inGeneration = undefined;
+    this.#ordinal = this.#layout = this.#defined = this.inGeneration = undefined;
   }
 
-  /** Returns, for each slot of the dictionary, the start and the end of its definition in the current journal file, or zeros. */
-  definitionsOf(dictionary: SeriesDictionary): Uint32Array {
-    const known = this.#definitions?.dictionary === dictionary ? this.#definitions.positions : undefined;
-    if (known !== undefined && known.length >= 2 * dictionary.size) return known;
-    const positions = new Uint32Array(2 * (dictionary.size + (dictionary.size >> 2)));
-    if (known !== undefined) positions.set(known);
-    this.#definitions = { dictionary, positions };
-    return positions;
+  /** Makes a dictionary's notes of definitions those of the current journal file. */
+  useDictionary(dictionary: SeriesDictionary): void {
+    if (dictionary === this.#defined) return;
+    this.#defined = dictionary;
+    for (let slot = 0; slot < dictionary.size; slot++) dictionary.setNote(slot, slotNote.definitionStart, 0);
   }
 
   /**
@@ -106,13 +114,13 @@ export class WriterHost {
    *
    * @param length - the size of the fragment's canonical bytes
    */
-  noteRuns({ count, slots }: SampleSlots, runs: number, length: number): void {
+  noteRuns({ dictionary, count, slots }: SampleSlots, runs: number, length: number): void {
     if (runs <= 2 || runs <= count / 4) return;
     this.#scatteredBytes += memoryBytes.run * (runs - 1);
     const cost = length + memoryBytes.definition * count;
     if (this.#scatteredBytes < cost) return;
     this.#scatteredBytes -= cost;
-    for (let i = 0; i < count; i++) this.#definitions!.positions[2 * slots[i]!] = 0;
+    for (let i = 0; i < count; i++) dictionary.setNote(slots[i]!, slotNote.definitionStart, 0);
   }
 }
 

@@ -228,15 +228,15 @@ export class Writer {
     host.change(nowMs);
     if (hasColumns(fragment) || slotsOf(fragment) !== undefined || beginsWithInstance(fragment.bytes))
       return this.#addBySeries(fragment, host, isLimited);
-    const kept = journal.append(host, timestampMs, fragment.bytes, layout);
+    journal.append(host, timestampMs, fragment.bytes, layout);
     try {
       if (!isLimited) {
-        host.unrecorded.push(...catalogue.observe(fragment).newSeries);
+        host.addUnrecorded(catalogue.observe(fragment).newSeries);
         return stored;
       }
-      const admission = catalogue.admit(fragment, host.state, kept);
+      const admission = catalogue.admit(fragment, host.state);
       host.state = admission.host;
-      if (admission.newSeries.length > 0) host.unrecorded.push(...admission.newSeries);
+      host.addUnrecorded(admission.newSeries);
       if (admission.fragment === fragment) return stored;
       const { refusedSamples } = admission;
       journal.undo(host);

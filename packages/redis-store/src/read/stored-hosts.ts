@@ -127,7 +127,7 @@ export function takeHost(catalogue: Catalogue, stored: StoredHost): HostState {
   host.seriesLists.length = 0;
   // The slots are kept, so that only new series are decoded. The values are not, because a delete may have removed them.
   host.dictionary?.clearValues();
-  host.unlistedLatest.clear();
+  host.clearUnlisted();
   updateLatest(catalogue, host, record);
   host.dictionary = host.dictionary?.since(-Number.MAX_VALUE);
   addSeries(catalogue, host, stored);

@@ -1,6 +1,5 @@
 import { StoreError } from "../errors.ts";
 import { type Fragment, fragmentFromSamples } from "../fragment/fragment.ts";
-import type { ValueLocation } from "../fragment/newest-fragment.ts";
 import { slotsOf } from "../fragment/slot-fragment.ts";
 import { decodeSamples } from "../sample/decode-samples.ts";
 import { encodeSamples } from "../sample/encode-samples.ts";
@@ -12,7 +11,7 @@ import { HostSeriesList, HostState } from "./host-state.ts";
 import { OrderedIds } from "./ordered-ids.ts";
 import { type Postings, withPosting } from "./postings.ts";
 import { RetiredSeries } from "./retired-series.ts";
-import { type SampleSlots, SeriesDictionary } from "./series-dictionary.ts";
+import { DictionaryMemory, type SampleSlots, SeriesDictionary } from "./series-dictionary.ts";
 import {
   defaultSeriesLimits,
   hasInstance,
@@ -120,6 +119,7 @@ export class Catalogue {
   /** The numbers of removed hosts, which new hosts reuse. */
   readonly #free: number[] = [];
   #layouts = new Layouts();
+  readonly #dictionaryMemory = new DictionaryMemory();
   readonly #ordered = new OrderedIds((hostId) => this.#hosts.has(hostId));
   #series = 0;
   #evictions = 0;
@@ -285,13 +285,12 @@ export class Catalogue {
    * concurrently may exceed its limit, and the excess is counted (R28).
    *
    * @param last - the host's state from an earlier admission, which saves a lookup
-   * @param kept - where the caller keeps the fragment's values; without it they are copied
    * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
    */
-  admit(fragment: Fragment, last?: HostState, kept?: ValueLocation): Admission {
+  admit(fragment: Fragment, last?: HostState): Admission {
     assertInstant(fragment.timestampMs);
     const known = last === undefined || last.isForgotten ? this.#hosts.get(fragment.hostId) : last;
-    if (known !== undefined && updateRepeated(known.seriesLists, fragment, kept)) {
+    if (known !== undefined && updateRepeated(known.seriesLists, fragment)) {
       see(known, fragment.timestampMs);
       return { fragment, host: known, newSeries: noSeries, refusedSamples: noSamples };
     }
@@ -321,7 +320,8 @@ export class Catalogue {
     const { hostId, timestampMs } = fragment;
     assertInstant(timestampMs);
     const known = this.#hosts.get(hostId);
-    const dictionary = known?.dictionary ?? new SeriesDictionary();
+    const dictionary =
+      known?.dictionary ?? new SeriesDictionary(known?.hostId ?? hostId, this.#dictionaryMemory);
     const given = slotsOf(fragment);
     const found = given?.dictionary === dictionary ? given : dictionary.find(fragment.bytes);
     const samples = found.isKnown ? [] : decode(fragment.bytes);
@@ -397,7 +397,8 @@ export class Catalogue {
     const newSeries: Series[] = [];
     const numbers = this.#addAll(host, samples, newSeries);
     if (host.seriesLists.length === seriesListsPerHost) host.dropSeriesList(host.seriesLists.pop()!);
-    host.seriesLists.unshift(new HostSeriesList(fragment, this.#layouts, numbers));
+    // `unshift` would reserve 17 elements, and most hosts have one list.
+    host.seriesLists = [new HostSeriesList(fragment, this.#layouts, numbers)].concat(host.seriesLists);
     return newSeries;
   }
 
@@ -423,7 +424,7 @@ export class Catalogue {
     host.firstSeenMs = Number.NEGATIVE_INFINITY;
     const numbers = this.#addAll(host, decodeSamples(bytes), []);
     const seriesList = new HostSeriesList({ timestampMs, bytes }, this.#layouts, numbers);
-    host.seriesLists.push(seriesList);
+    host.seriesLists = host.seriesLists.concat(seriesList);
     return seriesList;
   }
 
@@ -505,7 +506,7 @@ export class Catalogue {
     this.#dropLastValues(host, numbers);
     for (const sample of lastValues) {
       // The series keeps its kind, even if the sample that had it was deleted.
-      host.unlistedLatest.set(seriesKey(sample), { ...sample, kind: host.series.kindOf(sample) });
+      host.setUnlisted(seriesKey(sample), { ...sample, kind: host.series.kindOf(sample) });
       numbers.delete(this.table.find(sample));
     }
     // A retired series may have the newest sample. The store finds that out when it counts them again.
@@ -521,7 +522,7 @@ export class Catalogue {
     host.dictionary = host.dictionary?.without(numbers);
     if (host.unlistedLatest.size === 0) return;
     for (const number of numbers)
-      if (this.table.has(number)) host.unlistedLatest.delete(seriesKey(this.table.at(number)));
+      if (this.table.has(number)) host.deleteUnlisted(seriesKey(this.table.at(number)));
   }
 
   /** Returns a series list without some series; undefined when it has no others. */
@@ -640,6 +641,7 @@ export class Catalogue {
     const number = host.series.host;
     host.series.disown();
     host.isForgotten = true;
+    host.dictionary?.release();
     this.#hosts.delete(host.hostId);
     if (!this.evicted.has(host.hostId)) this.retired.delete(host.hostId);
     this.#numbered[number] = undefined;
@@ -702,23 +704,18 @@ function see(host: HostState, timestampMs: number): void {
 }
 
 /** Updates the series list that a fragment repeats, and moves it to the front. @returns whether there is one */
-function updateRepeated(seriesLists: HostSeriesList[], fragment: Fragment, kept?: ValueLocation): boolean {
+function updateRepeated(seriesLists: HostSeriesList[], fragment: Fragment): boolean {
   for (let i = 0; i < seriesLists.length; i++) {
-    if (seriesLists[i]!.hasLayoutOf(fragment)) return updateAt(seriesLists, i, fragment, kept);
+    if (seriesLists[i]!.hasLayoutOf(fragment)) return updateAt(seriesLists, i, fragment);
   }
-  for (let i = 0; i < seriesLists.length; i++) if (updateAt(seriesLists, i, fragment, kept)) return true;
+  for (let i = 0; i < seriesLists.length; i++) if (updateAt(seriesLists, i, fragment)) return true;
   return false;
 }
 
 /** Updates a series list when the fragment repeats it, and then moves it to the front. */
-function updateAt(
-  seriesLists: HostSeriesList[],
-  index: number,
-  fragment: Fragment,
-  kept?: ValueLocation,
-): boolean {
+function updateAt(seriesLists: HostSeriesList[], index: number, fragment: Fragment): boolean {
   const seriesList = seriesLists[index]!;
-  if (!seriesList.update(fragment, kept)) return false;
+  if (!seriesList.update(fragment)) return false;
   if (index > 0) {
     seriesLists.splice(index, 1);
     seriesLists.unshift(seriesList);

@@ -28,6 +28,9 @@ const attemptsMax = 3;
 const alwaysCountedMax = 256;
 const recountMs = 60_000;
 
+const noMetadata: Readonly<Record<string, string>> = Object.freeze({});
+const noUnlisted: ReadonlyMap<string, LatestSample> = new Map();
+
 /** For each series number, whether it has last values before and since a timestamp. {@link HostState.withoutEnded} resets the entries that it reads. */
 let marks = new Uint8Array(0);
 const mark = { before: 1, since: 2 } as const;
@@ -50,18 +53,16 @@ export class HostState {
   lastSeenMs = 0;
   /** A lower bound on the timestamps of the host's samples. It is −∞ after state with an unknown first timestamp was loaded. */
   firstSeenMs: number = Number.POSITIVE_INFINITY;
-  metadata: Readonly<Record<string, string>> = {};
+  metadata: Readonly<Record<string, string>> = noMetadata;
   /** When metadata was set last, by the store's clock; 0 when that is not known. */
   describedMs = 0;
   /** Whether the catalogue has dropped this object. If the host returns, it gets a new one. */
   isForgotten = false;
   readonly series: SeriesSet;
   /** Most recently used first. */
-  readonly seriesLists: HostSeriesList[] = [];
-  /** Last values of series that are in none of the series lists kept, by series key. */
-  readonly unlistedLatest: Map<string, LatestSample> = new Map();
-  /** The last values of the series that came through `Catalogue.admitBySeries`. */
-  dictionary: SeriesDictionary | undefined;
+  seriesLists: HostSeriesList[] = [];
+  #unlisted: Map<string, LatestSample> | undefined;
+  #dictionary: SeriesDictionary | undefined;
   readonly #table: SeriesTable;
   /** The last result of {@link HostState.endedSeries}. */
   #ended: EndedSeries | undefined;
@@ -81,6 +82,35 @@ export class HostState {
     this.hostId = hostId;
     this.series = new SeriesSet(table, host);
     this.#table = table;
+  }
+
+  /** The last values of the series that came through `Catalogue.admitBySeries`. */
+  get dictionary(): SeriesDictionary | undefined {
+    return this.#dictionary;
+  }
+
+  set dictionary(dictionary: SeriesDictionary | undefined) {
+    if (dictionary === this.#dictionary) return;
+    this.#dictionary?.release();
+    this.#dictionary = dictionary;
+  }
+
+  /** Last values of series that are in none of the series lists kept, by series key. */
+  get unlistedLatest(): ReadonlyMap<string, LatestSample> {
+    return this.#unlisted ?? noUnlisted;
+  }
+
+  setUnlisted(key: string, sample: LatestSample): void {
+    this.#unlisted ??= new Map();
+    this.#unlisted.set(key, sample);
+  }
+
+  deleteUnlisted(key: string): void {
+    this.#unlisted?.delete(key);
+  }
+
+  clearUnlisted(): void {
+    this.#unlisted = undefined;
   }
 
   /** The host's retired series, which {@link HostState.series} lacks; undefined if none has retired. */
@@ -392,7 +422,7 @@ export class HostState {
     const known = this.seriesLists.length + this.unlistedLatest.size;
     this.seriesLists.splice(0, this.seriesLists.length, ...seriesLists);
     for (const [key, { timestampMs }] of this.unlistedLatest)
-      if (timestampMs < beforeMs) this.unlistedLatest.delete(key);
+      if (timestampMs < beforeMs) this.deleteUnlisted(key);
     const { dictionary } = this;
     this.dictionary = dictionary?.since(beforeMs);
     return this.seriesLists.length + this.unlistedLatest.size < known || this.dictionary !== dictionary;
@@ -412,13 +442,13 @@ export class HostState {
       const key = seriesKey(this.series.at(number));
       const known = this.unlistedLatest.get(key);
       if (known === undefined || isNewer(timestampMs, high, low, flags, known))
-        this.unlistedLatest.set(key, this.#sample(number, timestampMs, high, low, flags));
+        this.setUnlisted(key, this.#sample(number, timestampMs, high, low, flags));
     });
   }
 }
 
 /** Returns the last values in the order of `numbers`, skipping series that have none. */
-function inOrderOf(numbers: Int32Array, newest: ReadonlyMap<number, LatestSample>): LatestSample[] {
+function inOrderOf(numbers: ArrayLike<number>, newest: ReadonlyMap<number, LatestSample>): LatestSample[] {
   const samples: LatestSample[] = [];
   for (let place = 0; place < numbers.length; place++) {
     const sample = newest.get(numbers[place]!);

@@ -5,6 +5,13 @@ import { type InTurns, keySteps, type StepBudget, sorted } from "./turns.ts";
 
 /** Lists up to this length are sorted without a pause. */
 const fewNumbers = 1_024;
+/** Lists up to this length are plain arrays, which then take less memory than typed ones. */
+const plainMax = 24;
+
+/** A list of series numbers. */
+export type SeriesNumbers = Int32Array | readonly number[];
+
+const none: SeriesNumbers = [];
 
 /**
  * The series of one host, as numbers in the table that all hosts share. Hosts with the same series also share the list, once it
@@ -15,7 +22,7 @@ export class SeriesSet implements Iterable<Series> {
   /** The host's number. */
   #host: number;
   /** An unsorted list may have spare capacity. A sorted one has none and is never modified, because other hosts may share it. */
-  #numbers: Int32Array = new Int32Array(0);
+  #numbers: SeriesNumbers = none;
   #size = 0;
   #withInstance = 0;
   #isOrdered = true;
@@ -106,22 +113,38 @@ export class SeriesSet implements Iterable<Series> {
   }
 
   #push(number: number): void {
-    if (this.#size === this.#numbers.length) {
+    const known = this.#numbers;
+    if (known instanceof Int32Array && this.#size < known.length) known[this.#size] = number;
+    else if (!(known instanceof Int32Array) && this.#size < plainMax) this.#numbers = known.concat(number);
+    else {
       const numbers = new Int32Array(this.#size + (this.#size >> 2) + 16);
-      numbers.set(this.#numbers.subarray(0, this.#size));
+      numbers.set(known);
+      numbers[this.#size] = number;
       this.#numbers = numbers;
     }
-    this.#numbers[this.#size++] = number;
+    this.#size++;
     this.#isOrdered = false;
   }
 
+  /** Returns a copy of the numbers, in their current order. */
+  #copy(): Int32Array {
+    const numbers = this.#numbers;
+    return numbers instanceof Int32Array ? numbers.slice(0, this.#size) : new Int32Array(numbers);
+  }
+
   /** Numbers in order of {@link seriesKey}; not to be written to. O(n log n) after a series was added, else O(1). */
-  numbers(): Int32Array {
-    if (!this.#isOrdered) {
-      const ascending = this.#numbers.slice(0, this.#size).sort();
-      this.#numbers = this.#table.orders.made(ascending, (numbers) => this.#inOrderOfKeys(numbers));
-      this.#isOrdered = true;
-    }
+  numbers(): SeriesNumbers {
+    if (this.#isOrdered) return this.#numbers;
+    const known = this.#numbers;
+    // Few hosts have the same series with a label `instance`, so a short list of those is not worth sharing.
+    this.#numbers =
+      known instanceof Int32Array || this.#withInstance === 0
+        ? this.#table.orders.made(
+            this.#copy().sort(),
+            (numbers) => new Int32Array(this.#inOrderOfKeys(numbers)),
+          )
+        : this.#inOrderOfKeys(known);
+    this.#isOrdered = true;
     return this.#numbers;
   }
 
@@ -131,7 +154,7 @@ export class SeriesSet implements Iterable<Series> {
    */
   fewAmong(included: Pick<ReadonlySet<number>, "has">): Int32Array | undefined {
     if (this.#isOrdered || this.#size <= fewNumbers) return undefined;
-    const found = this.#numbers.subarray(0, this.#size).filter((number) => included.has(number));
+    const found = this.#copy().filter((number) => included.has(number));
     return 4 * found.length <= this.#size ? found : undefined;
   }
 
@@ -139,7 +162,7 @@ export class SeriesSet implements Iterable<Series> {
    * As {@link SeriesSet.numbers}, but sorts a long list with pauses. Series that are added meanwhile are missing from the
    * result, and removed ones may be in it. Returns undefined if series numbers were reassigned.
    */
-  *numbersInTurns(budget: StepBudget): InTurns<Int32Array | undefined> {
+  *numbersInTurns(budget: StepBudget): InTurns<SeriesNumbers | undefined> {
     if (this.#isOrdered || this.#size <= fewNumbers) {
       if (budget.isOver(this.#isOrdered ? 1 : this.#size * keySteps)) yield;
       return this.numbers();
@@ -148,7 +171,7 @@ export class SeriesSet implements Iterable<Series> {
     const { generation } = table;
     const own = this.#numbers;
     const size = this.#size;
-    const numbers = own.slice(0, size).sort();
+    const numbers = this.#copy().sort();
     const known = table.orders.find(numbers);
     if (known !== undefined) return this.numbers();
     const keyed: { number: number; key: string }[] = [];
@@ -168,12 +191,9 @@ export class SeriesSet implements Iterable<Series> {
     return this.#numbers;
   }
 
-  #inOrderOfKeys(numbers: Int32Array): Int32Array {
+  #inOrderOfKeys(numbers: SeriesNumbers): number[] {
     const keyed = Array.from(numbers, (number) => ({ number, key: seriesKey(this.#table.at(number)) }));
-    return Int32Array.from(
-      keyed.sort((a, b) => (a.key < b.key ? -1 : 1)),
-      ({ number }) => number,
-    );
+    return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ number }) => number);
   }
 
   /** In order of {@link seriesKey}. */
@@ -184,13 +204,13 @@ export class SeriesSet implements Iterable<Series> {
   /** Drops up to `max` series and returns their numbers. The caller must remove the host from them in the table. */
   drop(isStale: (number: number) => boolean, max: number = Number.POSITIVE_INFINITY): number[] {
     const stale: number[] = [];
-    const kept = this.#numbers.subarray(0, this.#size).filter((number) => {
+    const kept = this.#copy().filter((number) => {
       const isKept = stale.length === max || !isStale(number);
       if (!isKept) stale.push(number);
       return isKept;
     });
     if (stale.length === 0) return stale;
-    this.#numbers = kept;
+    this.#numbers = kept.length <= plainMax ? Array.from(kept) : kept;
     this.#size = kept.length;
     for (const number of stale) {
       if (hasInstance(this.#table.at(number))) this.#withInstance--;

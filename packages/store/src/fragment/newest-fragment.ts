@@ -9,17 +9,12 @@ import type { Fragment } from "./fragment.ts";
 /** The part of a fragment that does not depend on its host. */
 export type FragmentContent = Pick<Fragment, "timestampMs" | "bytes" | "layout">;
 
-/** Where the values of a fragment are ({@link Layout.takeValues}). The memory stays unchanged until {@link NewestFragment.detach}. */
-export interface ValueLocation {
-  readonly memory: DataView;
-  readonly start: number;
-}
-
 /** Called for each sample with its place in the fragment, the two unsigned halves of its value's bits, and its flags. */
 export type ValueVisitor = (place: number, high: number, low: number, flags: number) => void;
 
 /** Layouts remembered for a series list: canonical bytes leave out zeros, so each combination of zeros has a layout of its own. */
 const layoutsMax = 8;
+const noSerials: readonly number[] = [];
 
 /**
  * The newest fragment with one series list: the names, labels and kinds that a program of a host sends again and again. It
@@ -29,15 +24,12 @@ export class NewestFragment {
   #timestampMs: number;
   /** The layout of the newest fragment. */
   #newest: Layout;
-  /** Holds the values of the newest fragment. */
-  #memory: DataView;
-  /** Where the values begin in that memory. */
-  #start = 0;
+  /** The values of the newest fragment; see {@link Layout.takeWords}. A typed array would take more than the values of a small host. */
+  #words: number[];
   /** The layout of the last fragment compared, which may be older than the newest. */
   #layout: Layout;
-  /** A ring buffer with the ids (`Layout.serial`) of the byte layouts that are known to encode the same series. */
-  readonly #serials: number[];
-  #layoutsSeen = 1;
+  /** The ids (`Layout.serial`) of further byte layouts that are known to encode the same series, the latest last. */
+  #serials: readonly number[] = noSerials;
   readonly #shared: Layouts;
 
   /**
@@ -48,8 +40,7 @@ export class NewestFragment {
     this.#timestampMs = newest.timestampMs;
     this.#layout = newest.layout ?? shared.of(newest.bytes);
     this.#newest = this.#layout;
-    this.#memory = copyOf(newest.bytes, this.#layout);
-    this.#serials = [this.#layout.serial];
+    this.#words = this.#layout.takeWords(newest.bytes);
     this.#shared = shared;
   }
 
@@ -59,41 +50,25 @@ export class NewestFragment {
 
   /** The newest fragment's bytes, built from layout and values. O(bytes). */
   get bytes(): Uint8Array {
-    return this.#newest.runWith(this.#memory, this.#start);
+    return this.#newest.runWithWords(this.#words);
   }
 
   /** Visits the samples in order, all or those at some places. O(samples visited), no allocation. */
   visit(visitor: ValueVisitor, places?: readonly number[]): void {
     const { values, flags } = this.#newest.places;
-    const memory = this.#memory;
+    const words = this.#words;
     const { length } = places ?? values;
     for (let i = 0; i < length; i++) {
       const place = places === undefined ? i : places[i]!;
       const value = values[place]!;
       if (value < 0) visitor(place, 0, 0, flags[place]!);
-      else {
-        const at = this.#start + 8 * value;
-        visitor(place, memory.getUint32(at + 4, true), memory.getUint32(at, true), flags[place]!);
-      }
+      else visitor(place, words[2 * value + 1]! >>> 0, words[2 * value]! >>> 0, flags[place]!);
     }
-  }
-
-  /** Whether the values are stored in one of these buffers. */
-  isIn(memory: ReadonlySet<ArrayBufferLike>): boolean {
-    return memory.has(this.#memory.buffer);
-  }
-
-  /** Copies the values out of the borrowed buffer, so that its owner can reuse it. */
-  detach(): void {
-    const size = 8 * this.#newest.valueOffsets.length;
-    const start = this.#memory.byteOffset + this.#start;
-    this.#memory = new DataView(new Uint8Array(this.#memory.buffer, start, size).slice().buffer);
-    this.#start = 0;
   }
 
   /** Whether the fragment's layout is known to have this series list. O(1). */
   hasLayoutOf({ layout }: FragmentContent): boolean {
-    return layout !== undefined && this.#serials.includes(layout.serial);
+    return layout !== undefined && (layout === this.#layout || this.#serials.includes(layout.serial));
   }
 
   /**
@@ -101,21 +76,20 @@ export class NewestFragment {
    * folded with it (R4), an older one changes nothing. O(1) when the layout is known, else a pass over the bytes, without
    * decoding.
    *
-   * @param kept - where the caller keeps the fragment's values; without it they are copied
    * @returns whether the fragment has this series list
    */
-  update(fragment: FragmentContent, kept?: ValueLocation): boolean {
+  update(fragment: FragmentContent): boolean {
     const layout = this.#layoutOf(fragment);
     if (layout === undefined) return false;
     const { timestampMs, bytes } = fragment;
     if (timestampMs > this.#timestampMs) {
       this.#timestampMs = timestampMs;
-      this.#keep(bytes, layout, kept);
+      this.#keep(bytes, layout);
     } else if (timestampMs === this.#timestampMs) {
       const known = this.bytes;
       if (isEqual(known, bytes)) return true;
       const both = folded(known, bytes);
-      this.#keep(both, this.#shared.of(both), undefined);
+      this.#keep(both, this.#shared.of(both));
     }
     return true;
   }
@@ -130,25 +104,16 @@ export class NewestFragment {
     return this.#layout;
   }
 
-  #keep(bytes: Uint8Array, layout: Layout, kept: ValueLocation | undefined): void {
+  #keep(bytes: Uint8Array, layout: Layout): void {
     this.#newest = layout;
-    this.#memory = kept?.memory ?? copyOf(bytes, layout);
-    this.#start = kept?.start ?? 0;
+    this.#words = layout.takeWords(bytes, this.#words);
   }
 
   #remember(layout: Layout): void {
+    const { serial } = this.#layout;
     this.#layout = layout;
-    if (this.#serials.includes(layout.serial)) return;
-    this.#serials[this.#layoutsSeen % layoutsMax] = layout.serial;
-    this.#layoutsSeen++;
+    if (!this.#serials.includes(serial)) this.#serials = this.#serials.slice(1 - layoutsMax).concat(serial);
   }
-}
-
-/** Copies only the values of a fragment. */
-function copyOf(bytes: Uint8Array, layout: Layout): DataView {
-  const values = new DataView(new ArrayBuffer(8 * layout.valueOffsets.length));
-  layout.takeValues(bytes, values, 0);
-  return values;
 }
 
 function isEqual(a: Uint8Array, b: Uint8Array): boolean {

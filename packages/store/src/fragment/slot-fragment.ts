@@ -1,6 +1,6 @@
 import { type Hash64, murmur3 } from "../bytes/murmur3.ts";
+import { spareBytes } from "../catalogue/arena.ts";
 import type { SampleSlots, SeriesDictionary } from "../catalogue/series-dictionary.ts";
-import { spareBytes } from "../catalogue/shared-texts.ts";
 import type { Fragment, FragmentColumns } from "./fragment.ts";
 
 /** A store that looks up scraped series in dictionaries. It writes a {@link SlotFragment} of its own dictionary without reading labels. */

@@ -101,6 +101,32 @@ export class Layout {
     return position;
   }
 
+  /** Returns the bits of a fragment's values as two integers each, the lower half first. @param words - is reused if it is long enough */
+  takeWords(run: Uint8Array, words?: number[]): number[] {
+    const source = memoryOf(run);
+    const runStart = run.byteOffset;
+    const offsets = this.valueOffsets;
+    const length = 2 * offsets.length;
+    const target = words !== undefined && words.length >= length ? words : new Array<number>(length);
+    for (let i = 0; i < offsets.length; i++) {
+      target[2 * i] = source.getInt32(runStart + offsets[i]!, true);
+      target[2 * i + 1] = source.getInt32(runStart + offsets[i]! + 4, true);
+    }
+    return target;
+  }
+
+  /** Rebuilds a fragment from the result of {@link takeWords}. O(bytes). */
+  runWithWords(words: readonly number[]): Uint8Array {
+    const { buffer, byteOffset, length } = Buffer.from(this.blank);
+    const target = memoryOf({ buffer });
+    const offsets = this.valueOffsets;
+    for (let i = 0; i < offsets.length; i++) {
+      target.setInt32(byteOffset + offsets[i]!, words[2 * i]!, true);
+      target.setInt32(byteOffset + offsets[i]! + 4, words[2 * i + 1]!, true);
+    }
+    return new Uint8Array(buffer, byteOffset, length);
+  }
+
   /** Rebuilds a fragment from the values that {@link takeValues} has copied to `start`. O(bytes). */
   runWith(values: DataView, start: number): Uint8Array {
     const run = this.blank.slice();
@@ -122,7 +148,7 @@ let lastMemory: ArrayBufferLike = new ArrayBuffer(0);
 let lastView: DataView = new DataView(lastMemory);
 
 /** Returns a view of the whole underlying buffer. The last view is cached, because most fragments share a message's buffer. */
-function memoryOf({ buffer }: Uint8Array): DataView {
+function memoryOf({ buffer }: Pick<Uint8Array, "buffer">): DataView {
   if (buffer !== lastMemory) {
     lastMemory = buffer;
     lastView = new DataView(buffer);

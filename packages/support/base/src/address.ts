@@ -41,9 +41,13 @@ export function formatHostAndPort({ host, port }: HostAndPort): string {
 
 /** One less than the maximum length of a host id, so that the length fits into a one-byte varint. */
 const idLengthMax = 127;
+/** Matches a valid id that at most a port follows. Writes derive an id for each host of a request, and most values are like this. */
+const plainAddress = /^[A-Za-z0-9][A-Za-z0-9._-]{0,126}(?=(?::\d*)?$)/;
 
 /** Derives a host id from a name, an address with or without a port, or a URL. It is empty if the value has no letter or digit. */
 export function hostIdFromAddress(value: string): string {
+  const plain = plainAddress.exec(value);
+  if (plain !== null) return plain[0];
   const [, host = value] = /^[a-z][a-z0-9+.-]*:\/\/(?:[^/@]*@)?([^/?#]+)/i.exec(value) ?? [];
   // Strips the port. A bare IPv6 address does not match, so its last group is not mistaken for a port.
   const [, name = host] = /^(\[[^\]]*\]|[^:]*)(?::\d*)?$/.exec(host) ?? [];

@@ -1,5 +1,5 @@
 import type { DictionaryStore } from "@mon/store/internal";
-import { SeriesDictionary } from "@mon/store/internal";
+import { DictionaryMemory, SeriesDictionary } from "@mon/store/internal";
 
 /** Returns this broker's store if it has dictionaries, and gets the samples of a host at a timestamp. */
 export type LocalStoreOf = (hostId: string, timestampMs: number) => DictionaryStore | undefined;
@@ -14,8 +14,8 @@ const sweepEveryMs = 60_000;
 const idleMsMax = 300_000;
 /** While the memory is full, dictionaries are dropped at this age, because they keep the series that have ended. */
 const crowdedAgeMsMax = 3_600_000;
-/** What a reader keeps for each slot. */
-const readerSlotBytes = 10;
+/** What is kept for each dictionary, here and by the streams to other brokers. */
+const entryBytes = 300;
 const unnumbered = { number: 0, flags: 0 } as const;
 
 /**
@@ -26,6 +26,7 @@ export class HostDictionaries {
   readonly #bytesMax: number;
   readonly #localStoreOf: LocalStoreOf;
   readonly #own = new Map<string, OwnDictionary>();
+  readonly #memory = new DictionaryMemory();
   #bytes = 0;
   #nowMs = 0;
   #sweptMs = 0;
@@ -43,7 +44,11 @@ export class HostDictionaries {
     this.#sweptMs = nowMs;
     for (const [hostId, { dictionary, createdMs, usedMs }] of this.#own) {
       const isOld = this.#bytes >= this.#bytesMax && Math.abs(nowMs - createdMs) >= crowdedAgeMsMax;
-      if (!isOld && Math.abs(nowMs - usedMs) < idleMsMax) continue;
+      if (!isOld && Math.abs(nowMs - usedMs) < idleMsMax) {
+        dictionary.compact();
+        continue;
+      }
+      dictionary.release();
       this.#own.delete(hostId);
       this.#bytes -= bytesOf(dictionary);
     }
@@ -67,7 +72,11 @@ export class HostDictionaries {
       return undefined;
     let own = this.#own.get(hostId);
     if (own === undefined) {
-      own = { dictionary: new SeriesDictionary(), createdMs: this.#nowMs, usedMs: this.#nowMs };
+      own = {
+        dictionary: new SeriesDictionary(hostId, this.#memory),
+        createdMs: this.#nowMs,
+        usedMs: this.#nowMs,
+      };
       this.#own.set(hostId, own);
     } else this.#bytes -= bytesOf(own.dictionary);
     const found = own.dictionary.find(bytes);
@@ -77,6 +86,6 @@ export class HostDictionaries {
   }
 }
 
-function bytesOf({ memoryBytes, size }: SeriesDictionary): number {
-  return memoryBytes + readerSlotBytes * size;
+function bytesOf({ memoryBytes }: SeriesDictionary): number {
+  return memoryBytes + entryBytes;
 }

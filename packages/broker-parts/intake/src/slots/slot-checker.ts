@@ -6,12 +6,13 @@ import {
   longHashWords,
   type SampleSlots,
   type SeriesDictionary,
+  slotNote,
   varintEnd,
 } from "@mon/store/internal";
 import { isKeptValueAt } from "../check-sample.ts";
 import { type IntakeRules, isInRange, type RangeRules } from "../rules.ts";
 import { RunScanner } from "../scan.ts";
-import { SlotOrder } from "./slot-order.ts";
+import { canonicalPlaces } from "./slot-order.ts";
 
 /** The samples of a report in canonical order. */
 export interface CheckedSlots {
@@ -20,15 +21,8 @@ export interface CheckedSlots {
   readonly places: readonly number[] | undefined;
 }
 
-/** What the rules say about the series of a slot. If it is valid and has a range rule, the index of that is added to `ranged`. */
-const verdict = { unchecked: 0, valid: 1, ranged: 2 } as const;
-const verdictMax = 0xffff;
-
-/** What is known of the slots of one dictionary. */
-interface SlotNotes {
-  verdicts: Uint16Array;
-  readonly order: SlotOrder;
-}
+/** The verdicts of all checkers so far. Each takes the next numbers, so that it ignores the verdicts of other rules. */
+let verdictCount = 0;
 
 /** The bits that are set in the upper half of a NaN or an infinity. */
 const exponentBits = 0x7ff0_0000;
@@ -46,47 +40,41 @@ export class SlotChecker {
   readonly #rules: IntakeRules;
   readonly #ranges: RangeRules;
   readonly #scanner: RunScanner;
-  readonly #notes = new WeakMap<SeriesDictionary, SlotNotes>();
+  /** The verdict on a valid series without a range rule. The following ones stand for valid series with each of those rules. */
+  readonly #valid: number;
   #hashes = new Int32Array(0);
 
   constructor(rules: IntakeRules, ranges: RangeRules) {
     this.#rules = rules;
     this.#ranges = ranges;
+    this.#valid = verdictCount + 1;
+    verdictCount += 1 + rules.ranges.length;
     this.#scanner = new RunScanner(rules, ranges);
   }
 
   /** Returns undefined unless each series occurs once and has a label `instance`, and each sample can be stored as it is. */
   check(sent: SampleSlots): CheckedSlots | undefined {
     const { dictionary, count, slots, words } = sent;
-    const { verdicts, order } = this.#notesOf(dictionary);
     for (let i = 0; i < count; i++) {
-      if (verdicts[slots[i]!] === verdict.unchecked && !this.#checkSeries(sent, verdicts)) return undefined;
-      const judged = verdicts[slots[i]!]!;
-      const isPlain = judged === verdict.valid && (words[2 * i + 1]! & exponentBits) !== exponentBits;
-      if (!isPlain && !this.#isValueKept(words[2 * i]!, words[2 * i + 1]!, judged)) return undefined;
+      const isValid = dictionary.noteAt(slots[i]!, slotNote.verdict) === this.#valid;
+      if (isValid && (words[2 * i + 1]! & exponentBits) !== exponentBits) continue;
+      if (!this.#isJudged(dictionary, slots[i]!) && !this.#checkSeries(sent)) return undefined;
+      const verdict = dictionary.noteAt(slots[i]!, slotNote.verdict);
+      if (!this.#isValueKept(words[2 * i]!, words[2 * i + 1]!, verdict)) return undefined;
     }
-    const places = order.placesOf(dictionary, slots, count);
+    const places = canonicalPlaces(dictionary, slots, count);
     const samples = places === undefined ? sent : reordered(sent, places);
     return this.#mayRepeatSeries(samples) ? undefined : { samples, places };
   }
 
-  #notesOf(dictionary: SeriesDictionary): SlotNotes {
-    let notes = this.#notes.get(dictionary);
-    if (notes === undefined) {
-      notes = { verdicts: new Uint16Array(dictionary.size), order: new SlotOrder() };
-      this.#notes.set(dictionary, notes);
-    }
-    const { verdicts } = notes;
-    if (verdicts.length < dictionary.size) {
-      notes.verdicts = new Uint16Array(Math.max(dictionary.size, Math.ceil(1.25 * verdicts.length)));
-      notes.verdicts.set(verdicts);
-    }
-    return notes;
+  #isJudged(dictionary: SeriesDictionary, slot: number): boolean {
+    const verdict = dictionary.noteAt(slot, slotNote.verdict);
+    return verdict >= this.#valid && verdict <= this.#valid + this.#rules.ranges.length;
   }
 
   /** Validates the series that have no verdict yet. @returns whether all are valid */
-  #checkSeries({ dictionary, slots: all }: SampleSlots, verdicts: Uint16Array): boolean {
-    const slots = all.filter((slot) => verdicts[slot] === verdict.unchecked);
+  #checkSeries({ dictionary, slots: all }: SampleSlots): boolean {
+    const slots = all.filter((slot) => !this.#isJudged(dictionary, slot));
     const count = slots.length;
     const bytes = encodeSlots({ dictionary, count, slots, words: new Int32Array(2 * count), isKnown: true });
     this.#scanner.open(bytes);
@@ -94,21 +82,20 @@ export class SlotChecker {
       if (instanceValueField(bytes, at) < 0 || !this.#scanner.isRegularSeries(at)) return false;
       const name = varintEnd(bytes, at + 1);
       const range = this.#ranges.findBytes(bytes, varintEnd(bytes, name + 1), fieldEnd(bytes, name));
-      const judged = range === undefined ? verdict.valid : verdict.ranged + this.#rules.ranges.indexOf(range);
-      if (judged > verdictMax) return false;
-      verdicts[slots[i]!] = judged;
+      const verdict = range === undefined ? this.#valid : this.#valid + 1 + this.#rules.ranges.indexOf(range);
+      dictionary.setNote(slots[i]!, slotNote.verdict, verdict);
     }
     return true;
   }
 
-  #isValueKept(low: number, high: number, judged: number): boolean {
+  #isValueKept(low: number, high: number, verdict: number): boolean {
     doubleWords[0] = low;
     doubleWords[1] = high;
     const value = double[0]!;
     if (!Number.isFinite(value) && !isKeptValueAt(doubleBytes, 0, this.#rules)) return false;
     // Ranges do not apply to a NaN.
-    if (judged === verdict.valid || Number.isNaN(value)) return true;
-    return isInRange(this.#rules.ranges[judged - verdict.ranged]!, value);
+    if (verdict === this.#valid || Number.isNaN(value)) return true;
+    return isInRange(this.#rules.ranges[verdict - this.#valid - 1]!, value);
   }
 
   /** Whether two neighbours may be the same series. That is also possible for two slots, if they differ in their kind. */

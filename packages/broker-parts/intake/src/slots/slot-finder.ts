@@ -3,14 +3,13 @@ import {
   fieldEnd,
   type SampleSlots,
   type SeriesDictionary,
+  slotNote,
   tag,
   varintEnd,
 } from "@mon/store/internal";
-import { SlotSuccessors } from "./slot-successors.ts";
 
-/** Looks up the samples of encoded reports in a dictionary. A series usually costs one comparison of its bytes, and no hash. */
+/** Looks up the samples of encoded reports in a dictionary. Senders keep the order of their series, so one usually costs one comparison of its bytes, and no hash. */
 export class SlotFinder {
-  readonly #successors = new SlotSuccessors();
   /** For each sample of the current report, its slot and the two halves of its value. */
   readonly #found: number[] = [];
 
@@ -23,7 +22,6 @@ export class SlotFinder {
     const { buffer, byteOffset, length } = sent;
     const bytes = new Uint8Array(buffer, byteOffset, length);
     const view = new DataView(buffer, byteOffset, length);
-    const successors = this.#successors.of(dictionary);
     const found = this.#found;
     let count = 0;
     for (let at = 0, previous = -1; at < length; count++) {
@@ -33,7 +31,7 @@ export class SlotFinder {
       const hasValue = nameEnd < end && bytes[nameEnd] === tag.value;
       const rest = hasValue ? nameEnd + 9 : nameEnd;
       if (bytes[at] !== tag.samples || end > length || rest > end || count >= samplesMax) return undefined;
-      const successor = previous < 0 ? -1 : successors[previous]!;
+      const successor = previous < 0 ? -1 : dictionary.noteAt(previous, slotNote.successor) - 1;
       const slot = dictionary.slotOf(
         view,
         name,
@@ -45,7 +43,7 @@ export class SlotFinder {
       const low = hasValue ? view.getInt32(nameEnd + 1, true) : 0;
       const high = hasValue ? view.getInt32(nameEnd + 5, true) : 0;
       if (slot < 0 || (hasValue && (low | high) === 0)) return undefined;
-      if (previous >= 0) successors[previous] = slot;
+      if (previous >= 0) dictionary.setNote(previous, slotNote.successor, slot + 1);
       found[3 * count] = previous = slot;
       found[3 * count + 1] = low;
       found[3 * count + 2] = high;

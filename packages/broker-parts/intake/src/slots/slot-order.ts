@@ -1,4 +1,4 @@
-import type { SeriesDictionary } from "@mon/store/internal";
+import { type SeriesDictionary, slotNote } from "@mon/store/internal";
 
 /** The number of slots that are ranked in one step, which then takes a few milliseconds. */
 const rankedAtOnce = 4_096;
@@ -11,59 +11,58 @@ const movesPerKeyMax = 8;
 let keys = new Float64Array(0);
 
 /**
- * Sorts slots of one dictionary into canonical order (R2) by their ranks, without reading their text. Ranking new slots renumbers all
- * others, so they are compared by text until that has cost as much.
+ * Returns the indexes of the first `count` slots in canonical order (R2); undefined if they are in that order already. It sorts by the ranks
+ * of the slots, without reading their text. Ranking new slots renumbers all others, so they are compared by text until that has cost as much.
  */
-export class SlotOrder {
-  /** The rank of each of the first slots. */
-  #ranks = new Int32Array(0);
-  #comparisons = 0;
-
-  /** Returns the indexes of the first `count` slots in canonical order; undefined if they are in that order already. */
-  placesOf(dictionary: SeriesDictionary, slots: Int32Array, count: number): number[] | undefined {
-    if (this.#ranks.length < dictionary.size && comparisonCost * this.#comparisons >= this.#ranks.length)
-      this.#rankMore(dictionary);
-    const ranks = this.#ranks;
-    let isSorted = true;
-    for (let i = 0, previous = -1; i < count; i++) {
-      if (slots[i]! >= ranks.length) return this.#sortByText(dictionary, slots, count);
-      const rank = ranks[slots[i]!]!;
-      if (rank < previous) isSorted = false;
-      previous = rank;
-    }
-    if (isSorted) return undefined;
-    if (keys.length < count) keys = new Float64Array(2 * count);
-    for (let i = 0; i < count; i++) keys[i] = ranks[slots[i]!]! * indexSpan + i;
-    sortKeys(count);
-    const places = new Array<number>(count);
-    for (let i = 0; i < count; i++) places[i] = keys[i]! & (indexSpan - 1);
-    return places;
+export function canonicalPlaces(
+  dictionary: SeriesDictionary,
+  slots: Int32Array,
+  count: number,
+): number[] | undefined {
+  if (
+    dictionary.rankedSlots < dictionary.size &&
+    comparisonCost * dictionary.comparisons >= dictionary.rankedSlots
+  )
+    rankMore(dictionary);
+  const { rankedSlots } = dictionary;
+  if (keys.length < count) keys = new Float64Array(2 * count);
+  let isSorted = true;
+  for (let i = 0, previous = -1; i < count; i++) {
+    if (slots[i]! >= rankedSlots) return sortByText(dictionary, slots, count);
+    const rank = dictionary.noteAt(slots[i]!, slotNote.rank);
+    if (rank < previous) isSorted = false;
+    previous = rank;
+    keys[i] = rank * indexSpan + i;
   }
+  if (isSorted) return undefined;
+  sortKeys(count);
+  const places = new Array<number>(count);
+  for (let i = 0; i < count; i++) places[i] = keys[i]! & (indexSpan - 1);
+  return places;
+}
 
-  #sortByText(dictionary: SeriesDictionary, slots: Int32Array, count: number): number[] {
-    return Array.from({ length: count }, (_, place) => place).sort((a, b) => {
-      this.#comparisons++;
-      return dictionary.compare(slots[a]!, slots[b]!);
-    });
-  }
+function sortByText(dictionary: SeriesDictionary, slots: Int32Array, count: number): number[] {
+  return Array.from({ length: count }, (_, place) => place).sort((a, b) => {
+    dictionary.comparisons++;
+    return dictionary.compare(slots[a]!, slots[b]!);
+  });
+}
 
-  #rankMore(dictionary: SeriesDictionary): void {
-    const known = this.#ranks.length;
-    const sorted = new Int32Array(known);
-    for (let slot = 0; slot < known; slot++) sorted[this.#ranks[slot]!] = slot;
-    const length = Math.min(dictionary.size - known, rankedAtOnce);
-    const added = Array.from({ length }, (_, i) => known + i).sort((a, b) => dictionary.compare(a, b));
-    const ranks = new Int32Array(known + length);
-    let next = 0;
-    for (const [before, slot] of added.entries()) {
-      for (const end = firstAfter(dictionary, sorted, next, slot); next < end; next++)
-        ranks[sorted[next]!] = next + before;
-      ranks[slot] = next + before;
-    }
-    for (; next < known; next++) ranks[sorted[next]!] = next + length;
-    this.#ranks = ranks;
-    this.#comparisons = 0;
+function rankMore(dictionary: SeriesDictionary): void {
+  const known = dictionary.rankedSlots;
+  const sorted = new Array<number>(known);
+  for (let slot = 0; slot < known; slot++) sorted[dictionary.noteAt(slot, slotNote.rank)] = slot;
+  const added: number[] = [];
+  for (let slot = known; slot < Math.min(dictionary.size, known + rankedAtOnce); slot++) added.push(slot);
+  let next = 0;
+  for (const [before, slot] of added.sort((a, b) => dictionary.compare(a, b)).entries()) {
+    for (const end = firstAfter(dictionary, sorted, next, slot); next < end; next++)
+      dictionary.setNote(sorted[next]!, slotNote.rank, next + before);
+    dictionary.setNote(slot, slotNote.rank, next + before);
   }
+  for (; next < known; next++) dictionary.setNote(sorted[next]!, slotNote.rank, next + added.length);
+  dictionary.rankedSlots = known + added.length;
+  dictionary.comparisons = 0;
 }
 
 /** Scrapes are nearly sorted, and the rows of a shard are short, so insertion is tried first. It gives up after a few moves per key. */
@@ -83,7 +82,12 @@ function sortKeys(count: number): void {
 }
 
 /** Returns the first index from `from` on whose series comes after that of `slot`. New series are often adjacent, so it tries `from` first. */
-function firstAfter(dictionary: SeriesDictionary, sorted: Int32Array, from: number, slot: number): number {
+function firstAfter(
+  dictionary: SeriesDictionary,
+  sorted: readonly number[],
+  from: number,
+  slot: number,
+): number {
   let low = from;
   let high = sorted.length;
   for (let middle = from; low < high; middle = (low + high) >>> 1) {

@@ -1,5 +1,4 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { HostNames } from "@mon/intake";
 import {
   type ExportMetricsServiceRequest,
   ExportMetricsServiceRequestSchema,
@@ -62,7 +61,6 @@ export function translated(
   const warnings: string[] = [];
   const points = Array.from(
     translate(request, {
-      hosts: new HostNames(),
       fallbackHost: "sender",
       promoteResourceAttributes: [],
       histogramRanges: [],

@@ -1,11 +1,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { Backoff, type Clock, sleep } from "@mon/base/internal";
+import { Backoff, type Clock, hostIdFromAddress, sleep } from "@mon/base/internal";
 import type { CheckedSender } from "@mon/intake";
 import {
   type DescribeMetrics,
   type HistogramSeries,
-  HostNames,
   metricTypes,
   type Outcome,
   type ProtocolIntake,
@@ -51,7 +50,6 @@ const retry = { attemptsMax: 8, msMin: 250, msMax: 5_000 } as const;
 /** Stores history. Its series belong to the same hosts as if they had come by remote write. */
 export class Importer {
   readonly #deps: ImporterDeps;
-  readonly #hosts = new HostNames();
   readonly #limiter = new ConcurrencyLimiter(importsMax, "imports");
 
   constructor(deps: ImporterDeps) {
@@ -60,7 +58,7 @@ export class Importer {
 
   /** The host that a series belongs to. */
   hostOf({ hostId, labels }: SeriesSamples, caller: Pick<Caller, "name">): string {
-    return hostId || this.#hosts.idOf(hostLabelValueOf(labels)) || this.#hosts.idOf(caller.name);
+    return hostId || hostIdFromAddress(hostLabelValueOf(labels)) || hostIdFromAddress(caller.name);
   }
 
   /**

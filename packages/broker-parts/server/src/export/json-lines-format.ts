@@ -1,4 +1,5 @@
-import { HostNames, hostLabelNames } from "@mon/intake";
+import { hostIdFromAddress } from "@mon/base/internal";
+import { hostLabelNames } from "@mon/intake";
 import type { ExportedSeries } from "./export-reader.ts";
 import {
   bitsAt,
@@ -32,7 +33,6 @@ export class JsonLinesFormat implements Format {
   readonly #descriptions: Descriptions;
   readonly #samplesPerLine: number;
   readonly #described = new Set<string>();
-  readonly #hosts = new HostNames();
   readonly #timestampTexts = timestampFormatter(String);
 
   constructor(descriptions: Descriptions, samplesPerLineMax: number = samplesPerPiece) {
@@ -83,7 +83,7 @@ export class JsonLinesFormat implements Format {
     const instanceIsHost = series.labels.every(({ name }) => name !== "instance");
     const named = hostLabelNames.map((name) => labels.get(name)).find((value) => value !== "") ?? "";
     return {
-      host: instanceIsHost || this.#hosts.idOf(named) !== hostId ? hostId : undefined,
+      host: instanceIsHost || hostIdFromAddress(named) !== hostId ? hostId : undefined,
       instanceIsHost: instanceIsHost || undefined,
       kind: kindNames[series.kind],
     };

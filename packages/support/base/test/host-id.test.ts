@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { HostNames } from "../src/host-names.ts";
+import { hostIdFromAddress } from "../src/address.ts";
 
 it.each([
   ["web-1:9100", "web-1"],
@@ -11,6 +11,7 @@ it.each([
   ["kube state metrics", "kube-state-metrics"],
   ["token:abc", "token-abc"],
   ["…", ""],
+  ["a".repeat(128), "a".repeat(127)],
 ])("%s is of host %s", (value, id) => {
-  expect(new HostNames().idOf(value)).toBe(id);
+  expect(hostIdFromAddress(value)).toBe(id);
 });
