@@ -2,8 +2,8 @@ import { fragmentFromSamples, Kind, type Matcher } from "@mon/store";
 import { expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { GenerationIndex } from "../src/head/generation-index.ts";
-import { HeadSelector } from "../src/head/head-selector.ts";
 import { LevelStore } from "../src/index.ts";
+import { PartFilter } from "../src/query/part-filter.ts";
 
 const t0 = 1_767_225_600_000;
 const is = (label: string, value: string): Matcher => ({ label, type: "=", value });
@@ -17,8 +17,8 @@ it("touches only the series of the hosts that a selector matches, and indexes on
       { name, labels: [{ name: "instance", value: `${hostId}:9100` }], value: 1, kind: Kind.gauge, flags: 0 },
     ]);
   await store.write(Array.from({ length: 50 }, (_, i) => report(`h${i}`, "load")));
-  using select = vi.spyOn(HeadSelector.prototype, "select");
-  using extend = vi.spyOn(GenerationIndex.prototype, "extend");
+  using select = vi.spyOn(PartFilter.prototype, "mayWantWith");
+  using extend = vi.spyOn(GenerationIndex.prototype, "add");
   const find = async (...matchers: Matcher[]) => {
     vi.clearAllMocks();
     const hostIds: string[] = [];

@@ -34,7 +34,7 @@ async function fleet() {
     const matchers = [{ label: "__name__", type: "=~", value: "load|swap" } as const];
     const search = new Search({ matchers, hostIds, range });
     await search.addSegments([segment]);
-    const wanted = search.hosts().map((host) => ({ host, series: () => search.seriesOf(host) }));
+    const wanted = [...search.hosts()].map((host) => ({ host, series: () => search.seriesOf(host) }));
     const parts = await collect(new SeriesReader(range, search.missing).read(wanted));
     const samples = parts.flatMap(({ hostId, series }) =>
       series.map((one) => `${hostId} ${one.series.name} ${one.values}`),

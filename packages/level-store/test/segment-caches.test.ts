@@ -2,11 +2,12 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
 import { Search } from "../src/query/search.ts";
+import type { DirectoryRecord } from "../src/segments/format.ts";
 import { scrub } from "../src/segments/scrub.ts";
 import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
+import { Directory } from "../src/segments/segment-index.ts";
 import { Segment } from "../src/segments/segment-list.ts";
 import { partOf } from "../src/segments/series-parts.ts";
-import { TargetList, targetsOf } from "../src/segments/target-list.ts";
 import { collect, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
@@ -30,7 +31,7 @@ async function segmentWith(cacheBytes: number) {
     ];
     const search = new Search({ matchers, range: { startMs: atMs, endMs: atMs } });
     await search.addSegments([segment]);
-    return search.hosts().length;
+    return [...search.hosts()].length;
   };
   return { segment, file: segment.file, hostsWith, folder };
 }
@@ -124,21 +125,39 @@ it("a query that reads more than the cache holds caches only its first blocks", 
   expect([...(await file.fileBlocks(file.trailers)).keys()]).toEqual([first!.at]);
 });
 
-it("a list of targets restores their keys, and caches only those of hosts with few", () => {
-  const many = Array.from({ length: 20 }, (_, i) =>
-    partOf("a", [{ name: "instance", value: `"é${10 + i}` }]),
+it("a directory restores its targets and hosts from their bytes", () => {
+  const values = ['"é', "a\\b", '],"hosts":[', "instance", "plain"].sort();
+  const ofA = values.map((value) =>
+    partOf("a", [
+      { name: "host", value },
+      { name: "instance", value: "x" },
+    ]),
   );
-  const parts = [...many, partOf("a.b", []), partOf("gone", [])];
-  const hosts = new Map(["a", "a.b"].map((hostId) => [hostId, { hostId, firstTarget: 0, endTarget: 0 }]));
-  const list = new TargetList(
-    parts.map(({ key }) => key),
-    hosts,
-  );
-  const found = [...hosts.values()].flatMap(targetsOf).map((index) => list.at(index));
-  expect(found.map(({ key, name, labels }) => ({ key, name, labels }))).toEqual(parts.slice(0, 21));
-  expect([list.at(0) === found[0], list.at(20) === found[20], list.hostOf(21)]).toEqual([
-    false,
-    true,
-    undefined,
+  const parts = [partOf("0-gone", []), ...ofA, partOf("a.b", []), partOf("gone", [])];
+  const record: DirectoryRecord = {
+    version: 1,
+    startHour: -1,
+    hours: 2,
+    level: 0,
+    targets: parts.map(({ key }) => key),
+    hosts: [
+      ["a", 3, -5, 70, 9],
+      ["a.b", 2, 3_600_000, 3_600_001, 11],
+    ],
+    timesAt: 0,
+    groups: [],
+  };
+  const { targets, hosts, times } = new Directory(Buffer.from(JSON.stringify(record)));
+
+  expect(parts.map((_, index) => targets.at(index))).toEqual(parts);
+  expect([...hosts.values()]).toMatchObject([
+    { hostId: "a", hours: 3, minMs: -5, maxMs: 70, firstTarget: 1, endTarget: 6 },
+    { hostId: "a.b", hours: 2, minMs: 3_600_000, maxMs: 3_600_001, firstTarget: 6, endTarget: 7 },
   ]);
+  expect([...times.lengths]).toEqual([9, 11]);
+  expect(["a.b", "a.", "gone"].map((hostId) => hosts.get(hostId)?.index)).toEqual([1, undefined, undefined]);
+  expect([hosts.ofTarget(0), hosts.ofTarget(7)]).toEqual([undefined, undefined]);
+  for (const [index, value] of values.entries())
+    expect(targets.withValues("host", new Set([value]))).toEqual([1 + index]);
+  expect(targets.withValues("instance", new Set(["x"]))).toEqual([1, 2, 3, 4, 5]);
 });

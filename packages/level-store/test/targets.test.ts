@@ -20,12 +20,12 @@ async function fourDays() {
     (await store.targets({ range, matchers }))!.map(({ hostId }) => hostId).sort();
 }
 
-it("lists targets with one extent each, and loads no index of a segment without new targets", async () => {
+it("lists targets without keeping extents, and loads no index of a segment without new targets", async () => {
   const list = await fourDays();
   using extents = vi.spyOn(FoundExtents.prototype, "add");
   using indexes = vi.spyOn(SegmentFile.prototype, "groups");
   expect(await list()).toEqual(["a", "b", "c", "d"]);
-  expect(extents).toHaveBeenCalledTimes(3);
+  expect(extents).not.toHaveBeenCalled();
   expect(indexes).toHaveBeenCalledTimes(2);
 });
 

@@ -2,8 +2,10 @@
  * Lets a store keep its samples in chunks, as a directory of format 2 does until it is converted. Each flush then writes
  * chunks, and only a delete converts them.
  */
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Partition, SeriesColumn } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { chunkRecords } from "../src/chunks/chunk-records.ts";
 import { Contents } from "../src/contents.ts";
 import { type ClosedGeneration, closedOf, hostsOfGeneration } from "../src/head/closed-generation.ts";
@@ -43,13 +45,12 @@ Contents.load = async (deps) => {
 
 function* columnsOf(generation: ClosedGeneration): Generator<[Partition, SeriesColumn[]]> {
   const numbers = { shapes: new ShapeNumbers(), targets: new PartNumbers() };
-  const count = generation.timestampsMs.length;
-  for (const [host, selection] of hostsOfGeneration(generation, numbers)) {
-    for (const block of host.blocks()) {
-      const kinds = selection.hasMixedKinds ? host.kinds(selection, block, count) : [];
-      const columns = host.samples(selection, block, count).flatMap(({ timestampsMs, values, flags }, i) => {
+  for (const host of hostsOfGeneration(generation, numbers)) {
+    for (const block of host.blocks(allTime)) {
+      const kinds = host.hasMixedKinds ? host.kinds(block) : [];
+      const columns = host.samples(block).flatMap(({ timestampsMs, values, flags }, i) => {
         if (values.length === 0) return [];
-        const { shape, target, kind } = selection.series[i]!;
+        const { shape, target, kind } = host.series[i]!;
         const series = seriesOf(numbers.shapes.at(shape), numbers.targets.parts[target]!, kinds[i] ?? kind);
         return { series, timestampsMs, values, flags: flags ?? new Uint32Array(values.length) };
       });

@@ -74,6 +74,8 @@ export interface SeriesSelector {
   readonly isApproximate?: boolean | undefined;
   /** Lets `series` and `select` omit the hosts on unreachable servers, instead of failing. The result does not say so. A store may ignore it. */
   readonly skipsUnreachable?: boolean | undefined;
+  /** The account for the memory that the store holds while it reads. A store whose reads are bounded may ignore it. */
+  readonly memory?: MemoryAccount | undefined;
   /** Aborts the search with the signal's reason, even before the first result. */
   readonly signal?: AbortSignal;
 }
@@ -127,8 +129,6 @@ export interface SeriesSubset {
 /** Which samples to read, of any number of hosts. */
 export interface SampleSelector extends SeriesSelector {
   readonly range: TimeRange;
-  /** The account for the memory that the store holds while it reads. A store whose reads are bounded may ignore it. */
-  readonly memory?: MemoryAccount | undefined;
   /** Allows the store to pre-aggregate samples, except for the parts of native histograms. A store may ignore it. */
   readonly reduction?: Reduction | undefined;
   /** Asks for the flags of the samples, and for {@link HostRuns.conflicts}. It cannot be combined with a reduction. */
@@ -177,6 +177,8 @@ export interface HostRuns {
    * show in advance whether series of different hosts can have equal labels.
    */
   readonly targets?: readonly SeriesTarget[] | undefined;
+  /** Like `targets`, but the store may leave out each target whose value of `instance`, as PromQL shows it, no other one has. */
+  readonly sharedTargets?: readonly SeriesTarget[] | undefined;
   /**
    * The store owns the arrays of the runs, and the caller must not change, transfer or free them. This call tells the store that the
    * caller no longer needs this result and the earlier ones, so that it may reuse or free their memory. It may have no effect after the

@@ -3,7 +3,7 @@ import { blockMs, type SeriesSelector, StoreError } from "@mon/store";
 import { type ChecksumRequest, unknownChecksum } from "@mon/store/internal";
 import type { Head } from "../head/head.ts";
 import { PartFilter } from "../query/part-filter.ts";
-import type { SegmentHost } from "../segments/segment-index.ts";
+import type { SegmentHost } from "../segments/host-list.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { visibleHours } from "../segments/visibility.ts";
 import type { SegmentChecksums } from "./segment-checksums.ts";

@@ -1,4 +1,4 @@
-import type { DirectoryRecord } from "../segments/format.ts";
+import type { HostList } from "../segments/host-list.ts";
 import type { SampleSum } from "./sample-sum.ts";
 
 /** The checksums of a segment's partitions. Only brokers that compare copies load them. */
@@ -9,13 +9,13 @@ export class SegmentChecksums {
   readonly starts: Int32Array;
 
   /** @throws {RangeError} unless the directory has one checksum for each partition */
-  constructor({ hosts, checksums = "" }: DirectoryRecord) {
+  constructor(hosts: HostList, checksums = "") {
     this.words = new Int32Array(new Uint8Array(Buffer.from(checksums, "base64")).buffer);
-    this.starts = new Int32Array(hosts.length);
+    this.starts = new Int32Array(hosts.size);
     let length = 0;
-    for (const [index, [, hours]] of hosts.entries()) {
+    for (let index = 0; index < hosts.size; index++) {
       this.starts[index] = length;
-      for (let left = hours; left !== 0; left &= left - 1) length += 2;
+      for (let left = hosts.hoursAt(index); left !== 0; left &= left - 1) length += 2;
     }
     if (length !== this.words.length)
       throw new RangeError(`expected ${length / 2} checksums, got ${this.words.length / 2}`);

@@ -210,7 +210,7 @@ async function mayHave(segment: Segment, { selectors, range }: Deletion): Promis
       if (error instanceof StoreError && error.code === "STORE_UNAVAILABLE") return true;
       throw error;
     }
-    if (search.missing.size > 0 || search.hosts().length > 0) return true;
+    if (search.missing.size > 0 || !search.isEmpty) return true;
   }
   return false;
 }

@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { JournalMemory } from "../journal/referenced-samples.ts";
 import { placeNumbers } from "../journal/written-fragment.ts";
-import type { HeadSelection } from "./entries.ts";
+import { PartFilter } from "../query/part-filter.ts";
 import type { Generation } from "./generation.ts";
 import { GenerationIndex } from "./generation-index.ts";
 import { HeadSelector, type SeriesNumbers } from "./head-selector.ts";
-import { HostIndex } from "./host-index.ts";
+import type { SelectedHost } from "./selected-host.ts";
 
 /** A closed generation, as it goes to the worker. */
 export interface ClosedGeneration extends JournalMemory {
@@ -47,17 +47,26 @@ export async function closedOf(
   return { closed, memory };
 }
 
-/** Indexes one host after another, and yields it with all its series. */
+/** Indexes one host after another, and yields it with all its series. A host cannot be read once the next is requested. */
 export function* hostsOfGeneration(
   generation: ClosedGeneration,
   numbers: SeriesNumbers,
-): Generator<[HostIndex, HeadSelection]> {
+): Generator<SelectedHost> {
+  const count = generation.timestampsMs.length;
   const index = new GenerationIndex(generation);
-  const selector = new HeadSelector(numbers);
+  const selector = new HeadSelector(index, count, { filter: new PartFilter({}), numbers });
   const hostIds = generation.hostIds === "" ? [] : generation.hostIds.split("\n");
+  let host: SelectedHost | undefined;
+  const take = (id: number): void => {
+    host = selector.at(id);
+  };
   for (const [number, hostId] of hostIds.entries()) {
-    const host = new HostIndex(hostId, index);
-    for (const _ of index.extend(host, generation.lasts[number]!, generation.timestampsMs.length));
-    yield [host, selector.selectAtOnce(host)];
+    const pending = index.pending(generation.lasts[number]!, count);
+    for (let i = pending.length - 1; i >= 0; i--) index.add(hostId, pending[i]!);
+    for (const _ of selector.select(index.hostIds.length, take));
+    if (host !== undefined) yield host;
+    host = undefined;
+    selector.clear();
+    index.clearHosts();
   }
 }

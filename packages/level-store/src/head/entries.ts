@@ -1,6 +1,7 @@
-import type { Kind } from "@mon/store";
+import type { Kind, TimeRange } from "@mon/store";
 import type { FragmentColumns } from "@mon/store/internal";
 import type { JournalMemory } from "../journal/referenced-samples.ts";
+import type { Samples } from "../segments/page.ts";
 
 /** The entries of a generation; see `Generation`. */
 export interface GenerationEntries extends JournalMemory {
@@ -12,14 +13,13 @@ export interface GenerationEntries extends JournalMemory {
 
 /** The values of consecutive series of a list at one timestamp or, with `columns`, from that timestamp on. */
 export interface Row {
-  readonly entry: number;
   readonly timestampMs: number;
-  /** The index of the list among those of the host. */
+  /** The index of the list in `HeadSelection.lists`. */
   readonly list: number;
   readonly first: number;
   readonly end: number;
   readonly view: DataView;
-  /** The value at a place is at `base + offsets[place]`, or without offsets at `base + 8 × place`. */
+  /** The value at a place is at `base + offsets[place − first]`, or without offsets at `base + 8 × (place − first)`. */
   readonly base: number;
   readonly offsets: Int32Array | undefined;
   readonly columns: RowColumns | undefined;
@@ -45,6 +45,31 @@ export interface HeadSelection {
   readonly hasMixedKinds: boolean;
   /** Whether a series is at several places. */
   readonly hasRepeats: boolean;
-  /** For each list, the wanted places in ascending order, and the index of the series at each. */
-  readonly lists: readonly ({ readonly places: number[]; readonly series: number[] } | undefined)[];
+  readonly lists: readonly SelectedList[];
+}
+
+/** The wanted places of one of a host's lists in ascending order, and the index of the series at each. */
+export interface SelectedList {
+  readonly link: number;
+  readonly places: readonly number[];
+  readonly series: readonly number[];
+}
+
+/** The selected series of a host in one generation. */
+export interface HostInHead {
+  readonly series: readonly HeadSeries[];
+  /** Returns the smallest kind of each series in a range, or undefined if it has no samples there. */
+  kinds(range: TimeRange): readonly (Kind | undefined)[];
+  /** Returns the samples of each series. They may extend beyond the range. */
+  samples(range: TimeRange): readonly Samples[];
+}
+
+/** What a search has selected in one part of the head. A number identifies the selection of each host. */
+export interface HeadHosts<Host extends HostInHead = HostInHead> {
+  /** Returns a new object. */
+  at(id: number): Host;
+  /** Visits each target of a selection at least once. @returns one of them */
+  visitTargets(id: number, visit: (target: number) => void): number;
+  /** Drops the selections so far. */
+  clear(): void;
 }

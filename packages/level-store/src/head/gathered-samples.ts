@@ -1,14 +1,14 @@
 /** The journal stores samples report by report. These functions copy them out series by series. */
+import type { Slabs } from "@mon/store/internal";
 import { ascendingEnd, compareBits } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { Samples } from "../segments/page.ts";
 import type { HeadSelection, Row } from "./entries.ts";
-import type { SeriesList } from "./series-lists.ts";
 
 /** The samples of a selection. Series `i` has the indexes from `starts[i]` to before `ends[i]`. */
 export interface GatheredSamples {
-  readonly starts: Int32Array;
-  readonly ends: Int32Array;
+  readonly starts: readonly number[];
+  readonly ends: number[];
   /** The values, followed by their timestamps, which begin at `timestampsAt`. */
   readonly memory: SampleMemory;
   readonly timestampsAt: number;
@@ -17,31 +17,35 @@ export interface GatheredSamples {
 
 /** Two views of one buffer. Values are copied as words, because a number may lose the payload of a NaN. */
 export interface SampleMemory {
-  readonly numbers: Float64Array<ArrayBuffer>;
+  readonly numbers: Float64Array;
   readonly words: Int32Array;
 }
 
-export function createSampleMemory(length: number): SampleMemory {
-  const numbers = new Float64Array(length);
-  return { numbers, words: new Int32Array(numbers.buffer) };
+export function sampleMemoryOf(numbers: Float64Array): SampleMemory {
+  return { numbers, words: new Int32Array(numbers.buffer, numbers.byteOffset, 2 * numbers.length) };
 }
 
-/** Returns views of the samples of one series. */
+/** Returns views of the samples of one series. @param known - is returned as its timestamps, if it equals them */
 export function samplesAt(
-  { starts, ends, memory, timestampsAt, flags }: GatheredSamples,
+  { starts, ends, memory: { numbers }, timestampsAt, flags }: GatheredSamples,
   index: number,
+  known?: Float64Array,
 ): Samples {
-  const [start, end] = [starts[index]!, ends[index]!];
+  const start = starts[index]!;
+  const end = ends[index]!;
+  let isKnown = known?.length === end - start;
+  for (let i = start; isKnown && i < end; i++) isKnown = known![i - start] === numbers[timestampsAt + i];
   return {
-    timestampsMs: memory.numbers.subarray(timestampsAt + start, timestampsAt + end),
-    values: memory.numbers.subarray(start, end),
+    timestampsMs: isKnown ? known! : numbers.subarray(timestampsAt + start, timestampsAt + end),
+    values: numbers.subarray(start, end),
     flags: flags?.subarray(start, end),
   };
 }
 
 /** Counts the samples that some rows have of each selected series, repeats included. */
-export function countIn(rows: readonly Row[], selection: HeadSelection): Int32Array {
-  const counts = new Int32Array(selection.series.length);
+export function countIn(rows: readonly Row[], selection: HeadSelection): number[] {
+  const counts = new Array<number>(selection.series.length);
+  for (let i = 0; i < counts.length; i++) counts[i] = 0;
   for (const { list, first, end, columns } of rows) {
     const samples = columns === undefined ? 1 : columns.timestampsMs.length;
     const { places, series } = selection.lists[list]!;
@@ -55,13 +59,15 @@ export function countIn(rows: readonly Row[], selection: HeadSelection): Int32Ar
  * Returns the folded samples of each selected series (R4).
  *
  * @param rows - those of each series ascend by their first timestamp
- * @param scratch - is overwritten if it is large enough
+ * @param allFlags - by place
+ * @param scratch - is overwritten if it is large enough; otherwise the memory comes from `slabs`
  */
 export function gatherSamples(
   rows: readonly Row[],
-  lists: readonly SeriesList[],
+  allFlags: ReadonlyMap<number, number>,
   selection: HeadSelection,
   scratch: SampleMemory | undefined,
+  slabs: Slabs,
 ): GatheredSamples {
   const starts = countIn(rows, selection);
   let total = 0;
@@ -72,25 +78,27 @@ export function gatherSamples(
   }
   const ends = starts.slice();
   const memory =
-    scratch !== undefined && scratch.numbers.length >= 2 * total ? scratch : createSampleMemory(2 * total);
+    scratch !== undefined && scratch.numbers.length >= 2 * total
+      ? scratch
+      : sampleMemoryOf(slabs.allocate(2 * total));
   const { numbers, words } = memory;
-  const flags = rows.some(({ list }) => lists[list]!.flags !== undefined)
-    ? new Uint32Array(total)
-    : undefined;
+  const hasFlags =
+    allFlags.size > 0 && selection.lists.some(({ places }) => places.some((place) => allFlags.has(place)));
+  const ownFlags = hasFlags ? allFlags : undefined;
+  const flags = hasFlags ? new Uint32Array(total) : undefined;
   const gathered = { starts, ends, memory, timestampsAt: total, flags };
   let hasColumns = false;
   for (const row of rows) {
     if (row.columns !== undefined) {
       hasColumns = true;
-      gatherColumns(row, lists[row.list]!, selection, gathered);
+      gatherColumns(row, ownFlags, selection, gathered);
       continue;
     }
     const { timestampMs, list, first, end, view, base, offsets } = row;
     const { places, series } = selection.lists[list]!;
-    const ownFlags = lists[list]!.flags;
     for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++) {
       const place = places[i]!;
-      const offset = offsets === undefined ? 8 * place : offsets[place]!;
+      const offset = offsets === undefined ? 8 * (place - first) : offsets[place - first]!;
       const low = offset < 0 ? 0 : view.getInt32(base + offset, true);
       const high = offset < 0 ? 0 : view.getInt32(base + offset + 4, true);
       const flag = ownFlags?.get(place) ?? 0;
@@ -114,7 +122,7 @@ export function gatherSamples(
 
 function gatherColumns(
   { list, first, end, columns }: Row,
-  { flags: ownFlags }: SeriesList,
+  ownFlags: ReadonlyMap<number, number> | undefined,
   selection: HeadSelection,
   { ends, memory, timestampsAt, flags }: GatheredSamples,
 ): void {

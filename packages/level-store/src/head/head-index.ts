@@ -1,44 +1,20 @@
-import type { Kind, Series, TimeRange } from "@mon/store";
 import type { Catalogue } from "@mon/store/internal";
 import { HeadHasher } from "../checksums/head-hasher.ts";
 import type { SampleSum } from "../checksums/sample-sum.ts";
 import type { PartFilter } from "../query/part-filter.ts";
-import type { Samples } from "../segments/page.ts";
-import type { SeriesPart } from "../segments/series-parts.ts";
-import type { GenerationEntries, HeadSelection, HeadSeries } from "./entries.ts";
-import type { GatheredSamples, SampleMemory } from "./gathered-samples.ts";
+import type { GenerationEntries, HeadHosts, HostInHead } from "./entries.ts";
 import type { Generation, GenerationHost } from "./generation.ts";
-import { GenerationIndex, type HostListener } from "./generation-index.ts";
-import { HeadSelector, type SeriesNumbers } from "./head-selector.ts";
-import { HostIndex } from "./host-index.ts";
-
-/** The selected series of a host in one generation. */
-export interface HostInHead {
-  readonly hostId: string;
-  readonly series: readonly HeadSeries[];
-  /** Returns the smallest kind of each series in a range, or undefined if it has no samples there. */
-  kinds(range: TimeRange): readonly (Kind | undefined)[];
-  /** Returns the samples of each series. They may extend beyond the range. */
-  samples(range: TimeRange): readonly Samples[];
-}
+import { GenerationIndex, none } from "./generation-index.ts";
+import { type HeadRequest, HeadSelector } from "./head-selector.ts";
+import { HostPostings } from "./host-postings.ts";
+import type { SelectedHost } from "./selected-host.ts";
 
 /** A part of the head as one query sees it. Its methods yield their work, in series, so that the caller can let other work run. */
 export interface HeadPart<Host extends HostInHead = HostInHead> {
   /** Indexes what was written since the last query. */
   update(filter: PartFilter): Iterable<number>;
-  select(request: HeadRequest, found: (host: Host) => void): Iterable<number>;
-}
-
-/** What a search wants of the head. */
-export interface HeadRequest {
-  readonly filter: PartFilter;
-  /** Numbers the shapes and the targets that are found. */
-  readonly numbers: SeriesNumbers;
-  /** These two select what may be left out. */
-  readonly skipsTarget?: ((target: SeriesPart) => boolean) | undefined;
-  readonly skipsShape?: ((series: Series) => boolean) | undefined;
-  /** Whether one series of each target is enough, even if it has no samples in the range. */
-  readonly isForTargets?: boolean | undefined;
+  /** @param found - called for each host that has selected series */
+  select(request: HeadRequest, found: (hosts: HeadHosts<Host>, id: number) => void): Iterable<number>;
 }
 
 /** The durable entries of a generation. */
@@ -64,105 +40,98 @@ export function durablePartOf(generation: Generation, catalogue: Catalogue | und
     update: (filter) => index.update(filter),
     select: (...wanted) => index.select(entries, ...wanted),
     hashNext: (hostId) => index.hashNext(hostId, entries),
-    checksums: (hostId) => index.hasher.checksums(hostId),
+    checksums: (hostId) => index.checksums(hostId),
   };
 }
 
-/** The work of selecting from a host, in series. */
-const hostWork = 4;
+/** The indexing reports its work in steps of this many series. */
+const workPerStep = 128;
 
-/** Postings from metric names and target labels to the hosts of a generation. The cost of a selector follows what it selects. */
-class HeadIndex implements HostListener {
+/** Finds the hosts of a generation by metric name and by target label. The cost of a selector follows what it selects. */
+class HeadIndex {
   readonly #generation: Generation;
+  readonly #postings = new HostPostings();
   readonly #index: GenerationIndex;
-  readonly hasher = new HeadHasher();
-  readonly #hosts = new Map<string, HostIndex>();
-  /** By the number of a metric name, and by `label=value`. A host may be listed more than once. */
-  readonly #hostsOfName: HostIndex[][] = [];
-  readonly #hostsOfLabel = new Map<string, HostIndex[]>();
+  readonly #hasher: HeadHasher;
 
   constructor(generation: Generation, catalogue: Catalogue | undefined) {
     this.#generation = generation;
-    this.#index = new GenerationIndex(entriesOf(generation), catalogue, this);
+    this.#index = new GenerationIndex(entriesOf(generation), catalogue, this.#postings);
+    this.#hasher = new HeadHasher(this.#index);
   }
 
   *update({ hostIds }: PartFilter): Generator<number> {
-    const { hosts, unindexed, count } = this.#generation;
-    const behind = hostIds ? [...hostIds].flatMap((hostId) => hosts.get(hostId) ?? []) : [...unindexed];
-    for (const host of behind) if (!host.isIndexed) yield* this.#extend(host, count);
+    const generation = this.#generation;
+    const index = this.#index;
+    const { hosts, unindexed, count } = generation;
+    const behind: GenerationHost[] = hostIds ? [] : [...unindexed];
+    for (const hostId of hostIds ?? []) {
+      const host = hosts.get(hostId);
+      if (host?.isIndexed === false) behind.push(host);
+    }
+    let work = 0;
+    for (const host of behind) {
+      const pending = index.pending(host.last, count);
+      for (let i = pending.length - 1; i >= 0; i--) {
+        work += index.add(host.hostId, pending[i]!);
+        if (work < workPerStep) continue;
+        this.#count();
+        yield work;
+        work = 0;
+      }
+      if (host.last === none || index.has(host.last)) generation.markIndexed(host);
+    }
+    this.#count();
   }
 
-  *select(entries: number, request: HeadRequest, found: (host: SelectedHost) => void): Generator<number> {
-    const { filter, numbers, skipsTarget, skipsShape, isForTargets } = request;
-    const all = this.#index.names;
-    const wanted = {
-      names: new Uint8Array(all.size),
-      filter,
-      targets: new Set<SeriesPart>(),
-      skips: skipsShape,
-      isForTargets,
-    };
+  *select(
+    entries: number,
+    request: HeadRequest,
+    found: (hosts: HeadHosts<SelectedHost>, id: number) => void,
+  ): Generator<number> {
+    const { filter } = request;
+    const all = this.#index.lists.names;
+    const isWanted = new Uint8Array(all.size);
     const names: number[] = [];
     for (const text of filter.names ?? [...all.keys()]) {
       const name = all.get(text);
       yield 1;
       if (name === undefined || !filter.wantsName(text)) continue;
-      wanted.names[name] = 1;
+      isWanted[name] = 1;
       names.push(name);
     }
     if (names.length === 0) return;
-    const selector = new HeadSelector(numbers, wanted);
-    for (const host of this.#candidates(filter, names)) {
-      const known = wanted.targets.size;
-      for (const target of filter.wantsHost(host.hostId) ? host.targets.values() : []) {
-        if (filter.wantsTarget(target) && !skipsTarget?.(target)) wanted.targets.add(target);
-        if (host.targets.size > 1) yield 1;
-      }
-      const selection = wanted.targets.size === known ? undefined : yield* selector.select(host);
-      if (selection?.series.length) found(new SelectedHost(host, selection, entries));
-      yield selection ? hostWork : 1;
-    }
+    const selector = new HeadSelector(this.#index, entries, request, isWanted);
+    yield* selector.select(this.#candidates(filter, names), (id) => found(selector, id));
   }
 
   hashNext(hostId: string, entries: number): number {
-    const host = this.#hosts.get(hostId);
-    return host === undefined ? 0 : this.hasher.hashNext(host, entries);
+    const host = this.#numberOf(hostId);
+    return host === none ? 0 : this.#hasher.hashNext(host, entries);
   }
 
-  /** Lists the hosts that may match, each once, from the most selective condition. */
-  #candidates({ hostIds, targetValues }: PartFilter, names: readonly number[]): Iterable<HostIndex> {
-    if (hostIds !== undefined) return [...hostIds].flatMap((hostId) => this.#hosts.get(hostId) ?? []);
-    const postings = targetValues
-      ? Array.from(
-          targetValues.values,
-          (value) => this.#hostsOfLabel.get(`${targetValues.label}=${value}`) ?? [],
-        )
-      : names.map((name) => this.#hostsOfName[name] ?? []);
-    const listed = postings.reduce((sum, { length }) => sum + length, 0);
-    return 2 * listed > this.#hosts.size ? [...this.#hosts.values()] : new Set(postings.flat());
+  checksums(hostId: string): Iterable<SampleSum> {
+    const host = this.#numberOf(hostId);
+    return host === none ? [] : this.#hasher.checksums(host);
   }
 
-  *#extend(written: GenerationHost, count: number): Generator<number> {
-    const host = this.#hosts.get(written.hostId) ?? new HostIndex(written.hostId, this.#index);
-    this.#hosts.set(host.hostId, host);
-    for (const work of this.#index.extend(host, written.last, count)) {
-      this.#generation.indexBytes = this.#index.memoryBytes;
-      yield work;
-    }
-    if (host.lastEntry === written.last) this.#generation.markIndexed(written);
+  #count(): void {
+    this.#generation.indexBytes = this.#index.memoryBytes + this.#postings.memoryBytes;
   }
 
-  addName(host: HostIndex, name: number): void {
-    this.#hostsOfName[name] ??= [];
-    if (this.#hostsOfName[name].at(-1) !== host) this.#hostsOfName[name].push(host);
+  #numberOf(hostId: string): number {
+    return this.#index.hostOf(this.#generation.hosts.get(hostId)?.last ?? none);
   }
 
-  addTarget(host: HostIndex, { labels }: SeriesPart): void {
-    for (const { name, value } of labels) {
-      const hosts = this.#hostsOfLabel.get(`${name}=${value}`);
-      if (hosts === undefined) this.#hostsOfLabel.set(`${name}=${value}`, [host]);
-      else hosts.push(host);
-    }
+  /** Lists the hosts that may match, each once, from the most selective condition. If most may, it returns the count of all. */
+  #candidates({ hostIds, targetValues }: PartFilter, names: readonly number[]): readonly number[] | number {
+    if (hostIds !== undefined)
+      return Array.from(hostIds, (hostId) => this.#numberOf(hostId)).filter((host) => host !== none);
+    const { length } = this.#index.hostIds;
+    const hosts = targetValues
+      ? this.#postings.withValues(targetValues.values)
+      : this.#postings.withNames(names, length / 2);
+    return hosts === undefined ? length : [...hosts];
   }
 }
 
@@ -189,47 +158,4 @@ function entriesOf(generation: Generation): GenerationEntries {
       return generation.layouts;
     },
   };
-}
-
-/** Reads the selected series of a host from the journal's memory. */
-export class SelectedHost implements HostInHead {
-  readonly hostId: string;
-  readonly series: readonly HeadSeries[];
-  readonly #host: HostIndex;
-  readonly #selection: HeadSelection;
-  readonly #entries: number;
-
-  constructor(host: HostIndex, selection: HeadSelection, entries: number) {
-    this.hostId = host.hostId;
-    this.series = selection.series;
-    this.#host = host;
-    this.#selection = selection;
-    this.#entries = entries;
-  }
-
-  kinds(range: TimeRange): (Kind | undefined)[] {
-    return this.#host.kinds(this.#selection, range, this.#entries);
-  }
-
-  samples(range: TimeRange): Samples[] {
-    return this.#host.samples(this.#selection, range, this.#entries);
-  }
-
-  get hasMixedKinds(): boolean {
-    return this.#selection.hasMixedKinds;
-  }
-
-  gather(range: TimeRange, scratch: SampleMemory): GatheredSamples {
-    return this.#host.gather(this.#selection, range, this.#entries, scratch);
-  }
-
-  /** Counts the samples of each series in a range, repeats included. */
-  count(range: TimeRange): Int32Array {
-    return this.#host.count(this.#selection, range, this.#entries);
-  }
-
-  /** Returns the timestamps in a range at which any of the series may have a sample. */
-  timestamps(range: TimeRange): number[] {
-    return this.#host.timestamps(this.#selection, range, this.#entries);
-  }
 }

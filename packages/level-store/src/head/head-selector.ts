@@ -1,193 +1,295 @@
-import type { Series } from "@mon/store";
+import type { Label, Series } from "@mon/store";
+import { Slabs } from "@mon/store/internal";
 import { workPerTurn } from "../query/pace.ts";
 import type { PartFilter } from "../query/part-filter.ts";
-import type { PartNumbers, SeriesPart } from "../segments/series-parts.ts";
+import { NumberTable } from "../segments/number-table.ts";
+import { haveSameTarget, targetOf } from "../segments/series-parts.ts";
 import type { ShapeNumbers } from "../segments/shape-numbers.ts";
-import type { HeadSelection, HeadSeries } from "./entries.ts";
-import type { HostIndex } from "./host-index.ts";
-import { type SeriesList, targetLabelsAt } from "./series-lists.ts";
+import type { TargetTable } from "../segments/target-table.ts";
+import type { HeadHosts, HeadSeries, SelectedList } from "./entries.ts";
+import { type GenerationIndex, none } from "./generation-index.ts";
+import { SelectedHost } from "./selected-host.ts";
 
 /** The numbers that a search or a flush gives to shapes and targets. */
-export interface SeriesNumbers {
+export interface SeriesNumbers<Targets = AnyTargets> {
   readonly shapes: ShapeNumbers;
-  readonly targets: PartNumbers;
+  readonly targets: Targets;
 }
 
-/** The series to select. */
-export interface WantedSeries {
-  /** Has a 1 at the number of each wanted metric name. */
-  readonly names: Uint8Array;
+type AnyTargets = Pick<TargetTable, "numberOf">;
+
+/** What a search wants of the head. */
+export interface HeadRequest<Targets = TargetTable> {
   readonly filter: PartFilter;
-  readonly targets: ReadonlySet<SeriesPart>;
-  /** Selects series that may be left out. It does not depend on their target. */
-  readonly skips?: ((series: Series) => boolean) | undefined;
-  /** Whether one series of each target is enough. */
+  /** Numbers the shapes and the targets that are found. */
+  readonly numbers: SeriesNumbers<Targets>;
+  /** Called before memory is allocated for what is found. */
+  readonly hold?: ((bytes: number) => void) | undefined;
+  /** These two select what may be left out. */
+  readonly skipsTarget?: ((target: number) => boolean) | undefined;
+  readonly skipsShape?: ((series: Series) => boolean) | undefined;
+  /** Whether one series of each target is enough, even if it has no samples in the range. */
   readonly isForTargets?: boolean | undefined;
 }
 
-/** The wanted places of a list, ascending, and the number of the shape at each. */
-interface WantedPlaces {
-  readonly places: number[];
-  readonly shapes: number[];
-}
+/** A selected place. The picks of a selection follow those of the one before. */
+const ofPick = { link: 0, place: 1, shape: 2, target: 3 } as const;
+const ofSelection = { host: 0, endPick: 1 } as const;
 
-/** The work of looking at a list, at one of its metric names, and of selecting a series, where testing a series counts 1. */
-const work = { list: 1 / 2, name: 1 / 64, selected: 4 } as const;
+/** The work of looking at a host, at a list, at one of its metric names, and of selecting a series, where testing a series counts 1. */
+const work = { host: 1, list: 1 / 2, name: 1 / 64, selected: 4 } as const;
 /** A selection reports its work in steps of this size. */
 const workPerStep = 1_024;
 
-const nothing: HeadSelection = { series: [], hasMixedKinds: false, hasRepeats: false, lists: [] };
-
-/** Selects series of hosts in a generation, for one search or flush. */
-export class HeadSelector {
-  readonly #numbers: SeriesNumbers;
-  readonly #wanted: WantedSeries | undefined;
-  /** The results for the lists that hosts share. */
-  readonly #shared = new Map<SeriesList, WantedPlaces | undefined>();
+/** Selects series of hosts in a generation, for one search or flush. It keeps them as rows of numbers until a host is read. */
+export class HeadSelector implements HeadHosts<SelectedHost> {
+  readonly #index: GenerationIndex;
+  readonly #entries: number;
+  readonly #request: HeadRequest<AnyTargets>;
+  readonly #names: Uint8Array | undefined;
+  readonly #picks: NumberTable;
+  readonly #selections: NumberTable;
+  /** For each list that hosts share, its wanted places, each followed by the number of its shape. */
+  readonly #shared = new Map<number, number[]>();
+  readonly #slabs = new Slabs();
+  /** The current target: its host, the labels of one of its series, whether it is wanted, and its number once it has one. */
+  #hostId = "";
+  #labels: readonly Label[] | undefined;
+  #isWanted = false;
+  #target = none;
   #work = 0;
 
-  /** @param wanted - by default, all series are */
-  constructor(numbers: SeriesNumbers, wanted?: WantedSeries) {
-    this.#numbers = numbers;
-    this.#wanted = wanted;
+  /**
+   * @param entries - only the entries below this count are read
+   * @param names - has a 1 at the number of each wanted metric name; by default all are wanted
+   */
+  constructor(index: GenerationIndex, entries: number, request: HeadRequest<AnyTargets>, names?: Uint8Array) {
+    this.#index = index;
+    this.#entries = entries;
+    this.#request = request;
+    this.#names = names;
+    this.#picks = new NumberTable(Object.keys(ofPick).length, request.hold);
+    this.#selections = new NumberTable(Object.keys(ofSelection).length, request.hold);
   }
 
-  /** Selects from a host without pausing. */
-  selectAtOnce(host: HostIndex): HeadSelection {
-    for (const steps = this.select(host); ; ) {
-      const step = steps.next();
-      if (step.done) return step.value;
-    }
-  }
-
-  /** Selects from a host. It yields its work, so that the caller can let other work run. */
-  *select(host: HostIndex): Generator<number, HeadSelection> {
-    let selection: SelectionBuilder | undefined;
-    /** The numbers of the target labels of which one series is enough, and has been found. */
-    const done = this.#wanted?.isForTargets ? new Set<number>() : undefined;
-    for (
-      let index = 0, { length } = host.lists;
-      index < length && done?.size !== host.targets.size;
-      index++
-    ) {
-      const list = host.lists[index]!;
-      const target = typeof list.targetLabels === "number" ? list.targetLabels : undefined;
-      let wanted = list.isShared ? this.#shared.get(list) : undefined;
-      if (target !== undefined && done?.has(target)) wanted = undefined;
-      else if (!(list.isShared && this.#shared.has(list))) {
-        if (this.#mayHave(list)) wanted = yield* this.#placesIn(list);
-        if (list.isShared) this.#shared.set(list, wanted);
+  /**
+   * Selects from some hosts. It yields its work, so that the caller can let other work run.
+   *
+   * @param hosts - their numbers, or the count of all hosts
+   * @param found - called with the id of each selection that has series
+   */
+  *select(hosts: readonly number[] | number, found: (id: number) => void): Generator<number, void> {
+    const index = this.#index;
+    const { lists } = index;
+    const { filter, numbers, skipsShape } = this.#request;
+    const names = this.#names;
+    for (let i = 0, count = typeof hosts === "number" ? hosts : hosts.length; i < count; i++) {
+      const host = typeof hosts === "number" ? i : hosts[i]!;
+      const firstPick = this.#picks.size;
+      for (let link = this.#begin(host); link !== none; link = this.#next(host, link)) {
+        if (this.#isDue()) yield this.#takeWork();
+        const list = index.listOf(link);
+        if (!this.#needsScan(link, list)) continue;
+        const shared: number[] | undefined = lists.isShared(list) ? [] : undefined;
+        const endRun = lists.firstRunOf(list + 1);
+        scan: for (let run = lists.firstRunOf(list), first = lists.firstPlaceOf(list); run < endRun; run++) {
+          const end = lists.endOf(run);
+          for (
+            let place = names === undefined || names[lists.nameOf(run)] === 1 ? first : end;
+            place < end;
+            place++
+          ) {
+            if (this.#isDue()) yield this.#takeWork();
+            const one = lists.series[place]!;
+            this.#work++;
+            if (!filter.wantsLabels(one.labels) || skipsShape?.(one)) continue;
+            const isWanted = this.#wantsPlace(list, place);
+            if (!isWanted && shared === undefined) continue;
+            const shape = numbers.shapes.numberOf(one);
+            shared?.push(place, shape);
+            if (isWanted) this.#pick(link, place, shape);
+            if (this.#request.isForTargets && lists.hasOneTarget(list)) break scan;
+          }
+          first = end;
+        }
+        if (shared !== undefined) this.#shared.set(list, shared);
       }
-      if (wanted !== undefined) {
-        selection ??= new SelectionBuilder(host, this.#numbers.targets, this.#wanted?.targets);
-        selection.add(index, wanted);
-        if (target !== undefined) done?.add(target);
-      }
-      this.#work += work.list + work.selected * (wanted?.places.length ?? 0);
+      if (this.#picks.size > firstPick) found(this.#finish(host));
       if (this.#isDue()) yield this.#takeWork();
     }
-    return selection?.finish() ?? nothing;
+    yield this.#takeWork();
   }
 
-  /** Whether a list has a wanted metric, and no label that excludes all its series. */
-  #mayHave({ names, common }: SeriesList): boolean {
-    const wanted = this.#wanted;
-    if (wanted === undefined) return true;
-    this.#work += work.name * names.length;
-    for (let i = 0; i < names.length; i += 2)
-      if (wanted.names[names[i]!] === 1) return wanted.filter.mayWantWith(common);
+  at(id: number): SelectedHost {
+    const picks = this.#picks;
+    const index = this.#index;
+    const first = this.#firstPickOf(id);
+    const end = this.#selections.get(id, ofSelection.endPick);
+    const firstLink = picks.get(first, ofPick.link);
+    const firstTarget = picks.get(first, ofPick.target);
+    // One layout cannot repeat a series.
+    const mayRepeat =
+      end - first > 1 &&
+      (picks.get(end - 1, ofPick.link) !== firstLink || !index.lists.isShared(index.listOf(firstLink)));
+    const indexes = mayRepeat ? new Map<number, number>() : undefined;
+    const series = new Array<HeadSeries>(end - first);
+    let lists: SelectedList[] | undefined;
+    let count = 0;
+    let hasMixedKinds = false;
+    for (let from = first, to = first; from < end; from = to) {
+      const link = picks.get(from, ofPick.link);
+      while (to < end && picks.get(to, ofPick.link) === link) to++;
+      const own = { link, places: new Array<number>(to - from), series: new Array<number>(to - from) };
+      for (let pick = from; pick < to; pick++) {
+        const place = picks.get(pick, ofPick.place);
+        const shape = picks.get(pick, ofPick.shape);
+        const target = picks.get(pick, ofPick.target);
+        const { kind } = index.lists.series[place]!;
+        // Most hosts have one target, and their keys are then small integers, which a map finds much faster than other numbers.
+        const key = (target - firstTarget) * 2 ** 26 + shape;
+        let known = indexes?.get(key);
+        if (known === undefined) {
+          known = count++;
+          series[known] = { shape, target, kind };
+          indexes?.set(key, known);
+        }
+        hasMixedKinds ||= kind !== series[known]!.kind;
+        if (kind < series[known]!.kind) series[known]!.kind = kind;
+        own.places[pick - from] = place;
+        own.series[pick - from] = known;
+      }
+      if (lists === undefined) lists = [own];
+      else lists.push(own);
+    }
+    const hasRepeats = count < series.length;
+    if (hasRepeats) series.length = count;
+    const hostId = index.hostIds[this.#selections.get(id, ofSelection.host)]!;
+    const selection = { series, hasMixedKinds, hasRepeats, lists: lists! };
+    return new SelectedHost(hostId, selection, index, this.#entries, this.#slabs);
+  }
+
+  visitTargets(id: number, visit: (target: number) => void): number {
+    let last = none;
+    for (let pick = this.#firstPickOf(id); pick < this.#selections.get(id, ofSelection.endPick); pick++) {
+      const target = this.#picks.get(pick, ofPick.target);
+      if (target !== last) visit(target);
+      last = target;
+    }
+    return last;
+  }
+
+  clear(): void {
+    this.#picks.size = this.#selections.size = 0;
+  }
+
+  #firstPickOf(id: number): number {
+    return id === 0 ? 0 : this.#selections.get(id - 1, ofSelection.endPick);
+  }
+
+  /** Returns the first link of a host, or {@link none} if it is not wanted. */
+  #begin(host: number): number {
+    const index = this.#index;
+    const { filter } = this.#request;
+    const link = index.firstLinkOf(host);
+    this.#work += work.host;
+    this.#hostId = index.hostIds[host]!;
+    this.#labels = undefined;
+    if (link === none || !filter.wantsHost(this.#hostId)) return none;
+    const isTested = filter.hasTargetConditions && index.hasOneTarget(host);
+    return isTested && !this.#wantsFirstOf(index.listOf(link)) ? none : link;
+  }
+
+  #next(host: number, link: number): number {
+    const isDone = this.#labels !== undefined && !this.#isWanted && this.#index.hasOneTarget(host);
+    return isDone ? none : this.#index.nextLink(link);
+  }
+
+  /** Whether the series of a list have to be tested. If it is a shared list that was tested before, its series are picked here. */
+  #needsScan(link: number, list: number): boolean {
+    const { lists } = this.#index;
+    this.#work += work.list;
+    const known = lists.isShared(list) ? this.#shared.get(list) : undefined;
+    if (known === undefined ? !this.#mayHave(list) : known.length === 0) {
+      if (known === undefined && lists.isShared(list)) this.#shared.set(list, []);
+      return false;
+    }
+    if (lists.hasOneTarget(list) && !this.#wantsFirstOf(list)) return false;
+    if (known === undefined) return true;
+    for (let i = 0; i < known.length; i += 2)
+      if (this.#wantsPlace(list, known[i]!)) this.#pick(link, known[i]!, known[i + 1]!);
     return false;
   }
 
-  *#placesIn({ series, names, targetLabels }: SeriesList): Generator<number, WantedPlaces | undefined> {
-    const wanted = this.#wanted;
-    let found: WantedPlaces | undefined;
-    for (let i = 0; i < names.length; i += 2) {
-      if (wanted !== undefined && wanted.names[names[i]!] !== 1) continue;
-      for (let place = i === 0 ? 0 : names[i - 1]!; place < names[i + 1]!; place++) {
-        if (this.#isDue()) yield this.#takeWork();
-        const one = series[place]!;
-        this.#work++;
-        if (wanted !== undefined && (!wanted.filter.wantsLabels(one.labels) || wanted.skips?.(one))) continue;
-        found ??= { places: [], shapes: [] };
-        found.places.push(place);
-        found.shapes.push(this.#numbers.shapes.numberOf(one));
-        if (wanted?.isForTargets && typeof targetLabels === "number") return found;
-      }
+  /** Whether a list has a wanted metric, and no label that excludes all its series. */
+  #mayHave(list: number): boolean {
+    const { lists } = this.#index;
+    const names = this.#names;
+    if (names === undefined) return true;
+    const first = lists.firstRunOf(list);
+    const end = lists.firstRunOf(list + 1);
+    this.#work += work.name * (end - first);
+    for (let run = first; run < end; run++)
+      if (names[lists.nameOf(run)] === 1) return this.#request.filter.mayWantWith(lists.common[list]!);
+    return false;
+  }
+
+  #wantsFirstOf(list: number): boolean {
+    const { lists } = this.#index;
+    return this.#moveTo(lists.series[lists.firstPlaceOf(list)]!.labels);
+  }
+
+  /** Whether the target of a place is wanted. In a list with one target, that target is the current one. */
+  #wantsPlace(list: number, place: number): boolean {
+    const { lists } = this.#index;
+    return lists.hasOneTarget(list) ? this.#isWanted : this.#moveTo(lists.series[place]!.labels);
+  }
+
+  /** Makes the target of a series the current one. @returns whether it is wanted */
+  #moveTo(labels: readonly Label[]): boolean {
+    if (this.#labels !== undefined && haveSameTarget(labels, this.#labels)) return this.#isWanted;
+    const { filter, skipsTarget } = this.#request;
+    this.#labels = labels;
+    this.#target = none;
+    this.#isWanted =
+      (!filter.hasTargetConditions || filter.wantsTarget({ name: this.#hostId, labels })) &&
+      !skipsTarget?.(this.#targetNumber());
+    return this.#isWanted;
+  }
+
+  #targetNumber(): number {
+    if (this.#target === none) {
+      this.#target = this.#request.numbers.targets.numberOf(targetOf(this.#hostId, this.#labels!));
+      this.#work += work.selected;
     }
-    return found;
+    return this.#target;
+  }
+
+  #pick(link: number, place: number, shape: number): void {
+    const picks = this.#picks;
+    const pick = picks.add();
+    picks.set(pick, ofPick.link, link);
+    picks.set(pick, ofPick.place, place);
+    picks.set(pick, ofPick.shape, shape);
+    picks.set(pick, ofPick.target, this.#targetNumber());
+    this.#work += work.selected;
+    if (this.#request.isForTargets) this.#isWanted = false;
+  }
+
+  #finish(host: number): number {
+    const id = this.#selections.add();
+    this.#selections.set(id, ofSelection.host, host);
+    this.#selections.set(id, ofSelection.endPick, this.#picks.size);
+    return id;
   }
 
   /** One test of a regular expression can take a millisecond. The caller counts that work itself, and resets it when it pauses. */
   #isDue(): boolean {
-    return this.#work >= workPerStep || (this.#wanted?.filter.cost ?? 0) >= workPerTurn;
+    return this.#work >= workPerStep || this.#request.filter.cost >= workPerTurn;
   }
 
   #takeWork(): number {
     const taken = this.#work;
     this.#work = 0;
     return taken;
-  }
-}
-
-/** Joins the wanted places of a host's lists into series. */
-class SelectionBuilder {
-  readonly lists: HeadSelection["lists"][number][];
-  readonly #series: HeadSeries[] = [];
-  readonly #host: HostIndex;
-  readonly #targets: PartNumbers;
-  readonly #wantedTargets: ReadonlySet<SeriesPart> | undefined;
-  /** The index of each series. It is undefined for a host with one layout, which cannot repeat a series. */
-  readonly #indexes: Map<number, number> | undefined;
-  #firstTarget = -1;
-  #hasRepeats = false;
-  #hasMixedKinds = false;
-
-  constructor(host: HostIndex, targets: PartNumbers, wantedTargets: ReadonlySet<SeriesPart> | undefined) {
-    this.lists = new Array(host.lists.length);
-    this.#host = host;
-    if (host.lists.length > 1 || host.definitions !== undefined) this.#indexes = new Map();
-    this.#targets = targets;
-    this.#wantedTargets = wantedTargets;
-  }
-
-  add(listIndex: number, { places, shapes }: WantedPlaces): void {
-    const list = this.#host.lists[listIndex]!;
-    const series = this.#series;
-    let own: HeadSelection["lists"][number];
-    for (let i = 0, labels = -1, target = -1; i < places.length; i++) {
-      const place = places[i]!;
-      if (targetLabelsAt(list, place) !== labels) {
-        labels = targetLabelsAt(list, place);
-        const part = this.#host.targets.get(labels)!;
-        target = this.#wantedTargets?.has(part) === false ? -1 : this.#targets.numberOf(part);
-      }
-      if (target < 0) continue;
-      const shape = shapes[i]!;
-      const { kind } = list.series[place]!;
-      if (this.#firstTarget < 0) this.#firstTarget = target;
-      // Most hosts have one target, and their keys are then small integers, which a map finds much faster than other numbers.
-      const key = (target - this.#firstTarget) * 2 ** 26 + shape;
-      let index = this.#indexes?.get(key);
-      if (index === undefined) {
-        index = series.push({ shape, target, kind }) - 1;
-        this.#indexes?.set(key, index);
-      } else this.#hasRepeats = true;
-      this.#hasMixedKinds ||= kind !== series[index]!.kind;
-      if (kind < series[index]!.kind) series[index]!.kind = kind;
-      own ??= { places: [], series: [] };
-      own.places.push(place);
-      own.series.push(index);
-    }
-    this.lists[listIndex] = own;
-  }
-
-  finish(): HeadSelection {
-    return {
-      series: this.#series,
-      hasMixedKinds: this.#hasMixedKinds,
-      hasRepeats: this.#hasRepeats,
-      lists: this.lists,
-    };
   }
 }

@@ -9,6 +9,7 @@ import { type ClosedGeneration, hostsOfGeneration } from "../head/closed-generat
 import { samplesAt } from "../head/gathered-samples.ts";
 import { free } from "../memory.ts";
 import type { SegmentInfo } from "../segments/format.ts";
+import type { Samples } from "../segments/page.ts";
 import { SegmentBuilder, type SegmentOutput } from "../segments/segment-builder.ts";
 import { targetOf } from "../segments/series-parts.ts";
 import { type MergeJob, mergeSegments } from "./merge-segments.ts";
@@ -49,17 +50,21 @@ const always = { startMs: Number.NEGATIVE_INFINITY, endMs: Number.POSITIVE_INFIN
 
 function flush({ output, generation }: FlushJob): JobResult {
   const builder = new SegmentBuilder(output);
-  const count = generation.timestampsMs.length;
-  for (const [host, selection] of hostsOfGeneration(generation, builder)) {
+  for (const host of hostsOfGeneration(generation, builder)) {
     // Each partition keeps the kinds of its own samples.
-    for (const range of selection.hasMixedKinds ? host.blocks() : [always]) {
-      const kinds = selection.hasMixedKinds ? host.kinds(selection, range, count) : [];
-      const gathered = host.gather(selection, range, count);
-      for (const [i, { shape, target, kind }] of selection.series.entries())
-        if (gathered.starts[i]! < gathered.ends[i]!)
-          builder.add(shape, target, kinds[i] ?? kind, samplesAt(gathered, i));
-      // The samples of one large host take tens of megabytes.
-      free(gathered.memory.numbers.buffer);
+    for (const range of host.hasMixedKinds ? host.blocks(always) : [always]) {
+      const kinds = host.hasMixedKinds ? host.kinds(range) : undefined;
+      const gathered = host.gather(range);
+      let samples: Samples | undefined;
+      for (let i = 0; i < host.series.length; i++) {
+        if (gathered.starts[i] === gathered.ends[i]) continue;
+        const { shape, target, kind } = host.series[i]!;
+        samples = samplesAt(gathered, i, samples?.timestampsMs);
+        builder.add(shape, target, kinds?.[i] ?? kind, samples);
+      }
+      // The samples of one large host take tens of megabytes. Small hosts share their memory.
+      const { buffer, byteLength } = gathered.memory.numbers;
+      if (byteLength === buffer.byteLength) free(buffer as ArrayBuffer);
     }
   }
   return { segments: builder.write(), damaged: [] };

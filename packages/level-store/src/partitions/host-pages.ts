@@ -66,7 +66,7 @@ export class HostPages {
     if (search.missing.size > 0) return loaded;
     const spans = new Set<Span>();
     let bytesLeft = memoryBytesMax;
-    const fitting = search.hosts().filter((found) => {
+    const fitting = [...search.hosts()].filter((found) => {
       if (!hostIds.includes(found.hostId)) return false;
       const extents = search.extentsOf(found);
       const bytes = sizeOf(extents) + extentBytes * extents.length;

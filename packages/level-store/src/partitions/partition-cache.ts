@@ -3,6 +3,7 @@ import type { Expiry, Piece } from "@mon/store/internal";
 import type { Search } from "../query/search.ts";
 import { FifoCache } from "../segments/fifo-cache.ts";
 import { hourOf, rangeOfWindow } from "../segments/format.ts";
+import type { HostList } from "../segments/host-list.ts";
 import { hourBitOf, type Segment } from "../segments/segment-list.ts";
 import { visibleHours } from "../segments/visibility.ts";
 import { HostPages } from "./host-pages.ts";
@@ -140,7 +141,7 @@ function cachedGroup<Entry>(
   let loading = known.get(first);
   if (loading === undefined) {
     let bytes = entryBytes;
-    loading = load([...hosts.keys()].slice(first, first + count), (more) => {
+    loading = load([...hosts.keys(first, first + count)], (more) => {
       bytes += more;
     });
     known.set(first, loading);
@@ -156,7 +157,7 @@ interface Place {
   readonly hour: number;
   readonly hostIndex: number;
   /** All hosts of the segment, in order of index. */
-  readonly hosts: ReadonlyMap<string, unknown>;
+  readonly hosts: HostList;
 }
 
 /** Finds the segment that has a partition, unless there are several, or it is damaged or has tombstones. */

@@ -1,60 +1,179 @@
-import type { HostInHead } from "../head/head-index.ts";
+import type { TimeRange } from "@mon/store";
+import type { SeriesTarget } from "@mon/store/internal";
+import type { HeadHosts, HostInHead } from "../head/entries.ts";
 import type { SeriesNumbers } from "../head/head-selector.ts";
-import { PartNumbers } from "../segments/series-parts.ts";
+import { NumberTable } from "../segments/number-table.ts";
 import { ShapeNumbers } from "../segments/shape-numbers.ts";
-import { type ExtentChain, FoundExtents } from "./found-extents.ts";
+import { compareHostIds, idHashOf, quoted, valueHashOf } from "../segments/target-keys.ts";
+import { TargetTable } from "../segments/target-table.ts";
+import { type FoundExtent, FoundExtents, type HostPlaces } from "./found-extents.ts";
+import type { PartFilter } from "./part-filter.ts";
 
-export interface FoundHost extends ExtentChain {
+/** A host with matching series. The object exists only while the host is read. */
+export interface FoundHost {
   readonly hostId: string;
-  readonly heads: HostInHead[];
+  readonly targets: readonly number[];
+  readonly extentCount: number;
+  /** Its series in each generation of the head. */
+  readonly heads: readonly HostInHead[];
+  places: HostPlaces | undefined;
 }
 
-/** What a search has found so far, in the segments and in the head. */
+/** The columns of a target. `lastHead` is the last row of `#heads` that belongs to it, plus 1. */
+const ofTarget = { state: 0, lastHead: 1 } as const;
+const state = { untested: 0, unwanted: 1, wanted: 2, found: 3 } as const;
+/** The columns of a host's selection in one part of the head. `previous` is like `lastHead`. */
+const ofHead = { part: 0, id: 1, previous: 2 } as const;
+
+/** The approximate memory of a decoded target without its text, and of a target while the hosts are sorted. */
+const decodedBytes = 150;
+const sortedBytes = 16;
+const instanceLabel = quoted("instance");
+
+/** What a search has found so far, in the segments and in the head. It has no object for a host, a target or a series. */
 export class Findings implements SeriesNumbers {
   /** What could not be read. */
   readonly missing: Set<string> = new Set();
   readonly shapes: ShapeNumbers = new ShapeNumbers();
-  readonly targets: PartNumbers = new PartNumbers();
+  readonly targets: TargetTable;
   readonly extents: FoundExtents;
-  readonly hosts: Map<string, FoundHost> = new Map();
-  /** Maps the number of each target that has matching series to its host. */
-  readonly foundTargets: Map<number, FoundHost> = new Map();
+  /** The number of targets that have matching series. */
+  size = 0;
+  readonly #states: NumberTable;
+  readonly #heads: NumberTable;
+  readonly #parts: HeadHosts[] = [];
   readonly #hold: ((bytes: number) => void) | undefined;
   #heldBytes = 0;
 
   /** @param hold - called with the memory that the findings take */
-  constructor(hold: ((bytes: number) => void) | undefined) {
+  constructor(range: TimeRange, hold: ((bytes: number) => void) | undefined) {
     this.#hold = hold;
-    this.extents = new FoundExtents(hold);
+    this.targets = new TargetTable(hold);
+    this.extents = new FoundExtents(range, hold);
+    this.#states = new NumberTable(Object.keys(ofTarget).length, hold);
+    this.#heads = new NumberTable(Object.keys(ofHead).length, hold);
   }
 
   /** Charges the shapes that were numbered since the last call, and some further memory. */
-  hold(bytes = 0): void {
+  readonly hold = (bytes = 0): void => {
     const heldBytes = this.shapes.memoryBytes;
     this.#hold?.(bytes + heldBytes - this.#heldBytes);
     this.#heldBytes = heldBytes;
+  };
+
+  /** Whether a target meets the conditions on its labels. Each is tested once, however many segments have it. */
+  wants(target: number, filter: PartFilter): boolean {
+    if (!filter.hasTargetConditions) return true;
+    if (this.#stateOf(target) === state.untested)
+      this.#setState(target, filter.wantsTarget(this.targets.at(target)) ? state.wanted : state.unwanted);
+    return this.#stateOf(target) !== state.unwanted;
   }
 
-  /** Records that a target has matching series, and returns its host. */
-  hostOfTarget(number: number): FoundHost {
-    let host = this.foundTargets.get(number);
-    if (host === undefined) {
-      host = this.hostOf(this.targets.parts[number]!.name);
-      this.foundTargets.set(number, host);
-    }
-    return host;
+  /** Whether a target has matching series. */
+  has(target: number): boolean {
+    return this.#stateOf(target) === state.found;
   }
 
-  hostOf(hostId: string): FoundHost {
-    let host = this.hosts.get(hostId);
-    if (host === undefined) {
-      host = emptyHost(hostId);
-      this.hosts.set(hostId, host);
+  /** Records that a target has matching series. */
+  readonly add = (target: number): void => {
+    if (this.has(target)) return;
+    this.#setState(target, state.found);
+    this.size++;
+  };
+
+  /** Adds the series that a part of the head has of one host. They are listed with any one of their targets. */
+  addHead(hosts: HeadHosts, id: number): void {
+    if (this.#parts.at(-1) !== hosts) this.#parts.push(hosts);
+    const target = hosts.visitTargets(id, this.add);
+    const row = this.#heads.add();
+    this.#heads.set(row, ofHead.part, this.#parts.length - 1);
+    this.#heads.set(row, ofHead.id, id);
+    this.#heads.set(row, ofHead.previous, this.#states.get(target, ofTarget.lastHead));
+    this.#states.set(target, ofTarget.lastHead, row + 1);
+  }
+
+  /** Lists the targets that have matching series. */
+  numbers(): number[] {
+    const numbers = new Array<number>(this.size);
+    for (let target = 0, i = 0; i < numbers.length; target++) if (this.has(target)) numbers[i++] = target;
+    return numbers;
+  }
+
+  /** Lists those of {@link numbers} whose value of `instance`, or else whose host id, has the same hash as that of another. */
+  withSharedInstance(): number[] {
+    const { keys } = this.targets;
+    const numbers = this.numbers();
+    if (numbers.length < 2) return [];
+    const hashes = new Int32Array(numbers.length);
+    for (let i = 0; i < hashes.length; i++)
+      hashes[i] = valueHashOf(keys, numbers[i]!, instanceLabel) ?? idHashOf(keys, numbers[i]!);
+    const sorted = hashes.toSorted();
+    const repeated = new Set<number>();
+    for (let i = 1; i < sorted.length; i++) if (sorted[i] === sorted[i - 1]) repeated.add(sorted[i]!);
+    return repeated.size === 0 ? [] : numbers.filter((_, i) => repeated.has(hashes[i]!));
+  }
+
+  decodeTargets(numbers: readonly number[]): SeriesTarget[] {
+    const { keys } = this.targets;
+    this.hold(numbers.length * (decodedBytes + Math.ceil(keys.startOf(keys.size) / Math.max(1, keys.size))));
+    return numbers.map((number) => {
+      const { name, labels } = this.targets.at(number);
+      return { hostId: name, labels };
+    });
+  }
+
+  /** Yields the hosts that have matching series, in order of id. */
+  *hosts(): Generator<FoundHost, void> {
+    const { keys } = this.targets;
+    this.hold(sortedBytes * this.size);
+    // A segment lists its targets in this order, so most of them are sorted already.
+    const sorted = this.numbers().sort((a, b) => compareHostIds(keys, a, b));
+    for (let first = 0, end = 1; first < sorted.length; first = end++) {
+      while (end < sorted.length && compareHostIds(keys, sorted[first]!, sorted[end]!) === 0) end++;
+      yield this.#hostOf(sorted.slice(first, end));
     }
-    return host;
+  }
+
+  /** Returns new objects for the extents of a host. */
+  extentsOf(host: FoundHost): FoundExtent[] {
+    const extents = new Array<FoundExtent>(host.extentCount);
+    if (extents.length === 0) return extents;
+    host.places ??= new Map();
+    for (let i = 0, first = 0; i < host.targets.length; first += this.extents.countOf(host.targets[i++]!))
+      this.extents.copy(host.targets[i]!, host.places, extents, first);
+    return extents;
+  }
+
+  #hostOf(targets: readonly number[]): FoundHost {
+    const rows = this.#heads;
+    let extentCount = 0;
+    let heads = noHeads;
+    for (let i = 0; i < targets.length; i++) {
+      extentCount += this.extents.countOf(targets[i]!);
+      for (let next = this.#states.get(targets[i]!, ofTarget.lastHead); next > 0; ) {
+        const head = this.#parts[rows.get(next - 1, ofHead.part)]!.at(rows.get(next - 1, ofHead.id));
+        if (heads === noHeads) heads = [head];
+        else heads.push(head);
+        next = rows.get(next - 1, ofHead.previous);
+      }
+    }
+    // Older generations come first, so that the samples of a series are mostly in order.
+    if (heads.length > 1) heads.reverse();
+    return { hostId: this.targets.at(targets[0]!).name, targets, extentCount, heads, places: undefined };
+  }
+
+  #stateOf(target: number): number {
+    return target < this.#states.size ? this.#states.get(target, ofTarget.state) : state.untested;
+  }
+
+  #setState(target: number, value: number): void {
+    while (this.#states.size <= target) this.#states.add();
+    this.#states.set(target, ofTarget.state, value);
   }
 }
 
+const noHeads: HostInHead[] = [];
+
 export function emptyHost(hostId: string): FoundHost {
-  return { hostId, extentCount: 0, lastExtent: 0, heads: [] };
+  return { hostId, targets: [], extentCount: 0, heads: noHeads, places: undefined };
 }

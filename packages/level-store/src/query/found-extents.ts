@@ -1,7 +1,10 @@
 import type { Kind, TimeRange } from "@mon/store";
+import { blockMs } from "@mon/store";
 import type { Span } from "../segments/format.ts";
+import type { HostHours, SegmentHost } from "../segments/host-list.ts";
+import { NumberTable } from "../segments/number-table.ts";
 import type { Encoded } from "../segments/page.ts";
-import type { Group, SegmentHost, TargetDirectory } from "../segments/segment-index.ts";
+import type { Group, TargetDirectory } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 
 /** A range of bytes within a file block of a segment. */
@@ -16,7 +19,7 @@ export interface Location {
 /** A host in a segment, as one query sees it. The location is that of its time sets. */
 export interface HostInSegment extends Location {
   readonly segment: Segment;
-  readonly host: SegmentHost;
+  readonly host: HostHours;
   /** The range that was searched. */
   readonly range: TimeRange;
   /** One bit for each hour that is visible and may have samples of the range. */
@@ -43,13 +46,10 @@ interface IndexEntry extends Pick<FoundExtent, "shape" | "target" | "deleted"> {
   readonly index: number;
 }
 
-/** The extents of one host, as a linked list of rows in {@link FoundExtents}. */
-export interface ExtentChain {
-  extentCount: number;
-  lastExtent: number;
-}
+/** The places of one host by their numbers. All extents of the host share these objects. */
+export type HostPlaces = Map<number, HostInSegment>;
 
-/** The columns of a row. `previous` is the row of the host's preceding extent. */
+/** The columns of a row. `previous` is the row of the target's preceding extent. */
 const column = {
   place: 0,
   target: 1,
@@ -62,7 +62,23 @@ const column = {
   previous: 8,
 } as const;
 const columns = 9;
-/** A host's rows are reserved this many at a time, so that they are adjacent in memory. It divides `rowsPerChunk`. */
+/** The columns of a place. Its times are relative to the start of the segment's window. */
+const ofPlace = {
+  segment: 0,
+  fileBlockId: 1,
+  offset: 2,
+  length: 3,
+  hours: 4,
+  hostHours: 5,
+  firstBlock: 6,
+  min: 7,
+  max: 8,
+} as const;
+
+/** The columns of a target, whose extents are a linked list of rows. `endRow` follows the rows that are reserved for it. */
+const ofTarget = { extents: 0, lastRow: 1, endRow: 2 } as const;
+
+/** A target reserves as many rows at a time as it has, up to this number, so that they are adjacent in memory. */
 const rowsPerRun = 8;
 const rowsPerChunk = 512;
 
@@ -75,18 +91,25 @@ const rowsPerChunk = 512;
  */
 export class FoundExtents {
   readonly #chunks: Int32Array[] = [];
-  readonly #places: HostInSegment[] = [];
+  readonly #range: TimeRange;
+  readonly #segments: Segment[] = [];
+  readonly #places: NumberTable;
+  readonly #targets: NumberTable;
   /** These two are indexed by file block id. */
   readonly #fileBlocks: Span[] = [];
   readonly #indexBytes: number[] = [];
   readonly #deleted = new Map<number, readonly TimeRange[]>();
   #lastFileBlockId = 0;
+  #lastTimesBlockId = 0;
   #reservedRows = 0;
   #size = 0;
   readonly #hold: ((bytes: number) => void) | undefined;
 
   /** @param hold - called before memory is allocated */
-  constructor(hold?: (bytes: number) => void) {
+  constructor(range: TimeRange, hold?: (bytes: number) => void) {
+    this.#range = range;
+    this.#places = new NumberTable(Object.keys(ofPlace).length, hold);
+    this.#targets = new NumberTable(Object.keys(ofTarget).length, hold);
     this.#hold = hold;
   }
 
@@ -95,29 +118,46 @@ export class FoundExtents {
   }
 
   /** Returns the number by which extents refer to a place. */
-  addPlace(
-    { segment, host, range, hours }: Omit<HostInSegment, keyof Location>,
-    { times }: TargetDirectory,
-  ): number {
+  addPlace(segment: Segment, host: SegmentHost, hours: number, { times }: TargetDirectory): number {
+    if (this.#segments.at(-1) !== segment) this.#segments.push(segment);
     const fileBlock = times.fileBlockOf(host.index);
-    const last = this.#places.at(-1);
-    const fileBlockId = last?.fileBlock === fileBlock ? last.fileBlockId : this.#addFileBlock(fileBlock, 0);
-    const offset = times.offsets[host.index]!;
-    const length = times.lengths[host.index]!;
-    return this.#places.push({ fileBlock, fileBlockId, offset, length, segment, host, range, hours }) - 1;
+    if (this.#fileBlocks[this.#lastTimesBlockId] !== fileBlock)
+      this.#lastTimesBlockId = this.#addFileBlock(fileBlock, 0);
+    const windowMs = segment.info.startHour * blockMs;
+    const places = this.#places;
+    const place = places.add();
+    places.set(place, ofPlace.segment, this.#segments.length - 1);
+    places.set(place, ofPlace.fileBlockId, this.#lastTimesBlockId);
+    places.set(place, ofPlace.offset, times.offsets[host.index]!);
+    places.set(place, ofPlace.length, times.lengths[host.index]!);
+    places.set(place, ofPlace.hours, hours);
+    places.set(place, ofPlace.hostHours, host.hours);
+    places.set(place, ofPlace.firstBlock, host.firstBlockMs - windowMs);
+    places.set(place, ofPlace.min, host.minMs - windowMs);
+    places.set(place, ofPlace.max, host.maxMs - windowMs);
+    return place;
   }
 
-  place(number: number): HostInSegment {
-    return this.#places[number]!;
+  /** Returns the number of a target's extents. */
+  countOf(target: number): number {
+    return target < this.#targets.size ? this.#targets.get(target, ofTarget.extents) : 0;
   }
 
-  /** Appends an extent to those of a host. */
-  add(chain: ExtentChain, { place, group, index, shape, target, deleted }: IndexEntry): void {
+  /** Appends an extent to those of its target. */
+  add({ place, group, index, shape, target, deleted }: IndexEntry): void {
+    const targets = this.#targets;
+    while (targets.size <= target) targets.add();
+    const count = targets.get(target, ofTarget.extents);
+    const previous = targets.get(target, ofTarget.lastRow);
     const { layout } = group;
     const fileBlock = layout.fileBlockOf(index);
     if (this.#fileBlocks[this.#lastFileBlockId] !== fileBlock)
       this.#lastFileBlockId = this.#addFileBlock(fileBlock, group.indexBytesPerExtent);
-    const row = chain.extentCount % rowsPerRun === 0 ? this.#reserveRun() : chain.lastExtent + 1;
+    let row = previous + 1;
+    if (row >= targets.get(target, ofTarget.endRow)) {
+      row = this.#reserve(Math.max(1, Math.min(count, rowsPerRun)));
+      targets.set(target, ofTarget.endRow, this.#reservedRows);
+    }
     if (deleted !== undefined) this.#deleted.set(row, deleted);
     const chunk = this.#chunks[Math.floor(row / rowsPerChunk)]!;
     const at = (row % rowsPerChunk) * columns;
@@ -129,25 +169,32 @@ export class FoundExtents {
     chunk[at + column.fileBlockId] = this.#lastFileBlockId;
     chunk[at + column.offset] = layout.offsets[index]!;
     chunk[at + column.length] = layout.lengths[index]!;
-    chunk[at + column.previous] = chain.lastExtent;
-    chain.lastExtent = row;
-    chain.extentCount++;
+    chunk[at + column.previous] = previous;
+    targets.set(target, ofTarget.lastRow, row);
+    targets.set(target, ofTarget.extents, count + 1);
     this.#size++;
   }
 
-  /** Returns new objects for the extents of a host, in the order in which they were added. */
-  of({ extentCount, lastExtent }: ExtentChain): FoundExtent[] {
-    const extents = new Array<FoundExtent>(extentCount);
-    for (let i = extentCount - 1, row = lastExtent; i >= 0; i--) {
+  /** Puts new objects for the extents of a target into a list from an index on, in the order in which they were added. */
+  copy(target: number, places: HostPlaces, extents: FoundExtent[], first: number): void {
+    const count = this.countOf(target);
+    if (count === 0) return;
+    let place: HostInSegment | undefined;
+    let placeNumber = -1;
+    for (let i = first + count - 1, row = this.#targets.get(target, ofTarget.lastRow); i >= first; i--) {
       const chunk = this.#chunks[Math.floor(row / rowsPerChunk)]!;
       const at = (row % rowsPerChunk) * columns;
       const fileBlockId = chunk[at + column.fileBlockId]!;
+      if (chunk[at + column.place] !== placeNumber) {
+        placeNumber = chunk[at + column.place]!;
+        place = places.get(placeNumber) ?? this.#placeAt(placeNumber, places);
+      }
       extents[i] = {
         fileBlock: this.#fileBlocks[fileBlockId]!,
         fileBlockId,
         offset: chunk[at + column.offset]!,
         length: chunk[at + column.length]! >>> 0,
-        place: this.#places[chunk[at + column.place]!]!,
+        place: place!,
         shape: chunk[at + column.shape]!,
         target: chunk[at + column.target]!,
         // An index holds only valid kinds.
@@ -157,7 +204,30 @@ export class FoundExtents {
       };
       row = chunk[at + column.previous]!;
     }
-    return extents;
+  }
+
+  #placeAt(number: number, known: HostPlaces): HostInSegment {
+    const places = this.#places;
+    const segment = this.#segments[places.get(number, ofPlace.segment)]!;
+    const windowMs = segment.info.startHour * blockMs;
+    const fileBlockId = places.get(number, ofPlace.fileBlockId);
+    const place = {
+      fileBlock: this.#fileBlocks[fileBlockId]!,
+      fileBlockId,
+      offset: places.get(number, ofPlace.offset),
+      length: places.get(number, ofPlace.length) >>> 0,
+      segment,
+      host: {
+        hours: places.get(number, ofPlace.hostHours),
+        firstBlockMs: windowMs + places.get(number, ofPlace.firstBlock),
+        minMs: windowMs + places.get(number, ofPlace.min),
+        maxMs: windowMs + places.get(number, ofPlace.max),
+      },
+      range: this.#range,
+      hours: places.get(number, ofPlace.hours),
+    };
+    known.set(number, place);
+    return place;
   }
 
   /** Returns the size of an extent in its file, with its share of the index. */
@@ -171,13 +241,13 @@ export class FoundExtents {
   }
 
   /** Returns the first row of a new run. */
-  #reserveRun(): number {
+  #reserve(rows: number): number {
     const row = this.#reservedRows;
-    if (row % rowsPerChunk === 0) {
+    if (row + rows > rowsPerChunk * this.#chunks.length) {
       this.#hold?.(Int32Array.BYTES_PER_ELEMENT * rowsPerChunk * columns);
       this.#chunks.push(new Int32Array(rowsPerChunk * columns));
     }
-    this.#reservedRows += rowsPerRun;
+    this.#reservedRows += rows;
     return row;
   }
 }

@@ -30,7 +30,7 @@ export class HostSegments {
 
   private constructor(search: Search, hostId: string, wants: (series: Series) => boolean) {
     this.missing = search.missing;
-    this.#host = search.hosts()[0] ?? emptyHost(hostId);
+    this.#host = search.hosts().next().value ?? emptyHost(hostId);
     this.#series = search
       .seriesOf(this.#host)
       .map((found) => ({ found, series: seriesOf(found.shape, found.target, found.kind) }))

@@ -18,6 +18,10 @@ export class PartFilter {
   readonly targetValues: { readonly label: string; readonly values: ReadonlySet<string> } | undefined;
   /** The conditions on the labels of shapes. */
   readonly onShape: readonly Condition[];
+  /** Whether {@link wantsTarget} can fail. */
+  readonly hasTargetConditions: boolean;
+  /** Whether neither {@link wantsHost} nor {@link wantsTarget} can fail. */
+  readonly takesAllTargets: boolean;
   /** The work of all tests so far, as in `Condition.lastCost`. */
   cost = 0;
   readonly #onName: readonly CachedCondition[];
@@ -44,6 +48,8 @@ export class PartFilter {
     this.onShape = onLabels.filter(({ label }) => !targetLabels.has(label));
     this.#onShape = this.onShape.map(cached);
     this.#onTarget = onLabels.filter(({ label }) => targetLabels.has(label)).map(cached);
+    this.hasTargetConditions = this.#onTarget.length > 0 || instanceShard !== undefined;
+    this.takesAllTargets = !this.hasTargetConditions && hostIds === undefined && onHost.length === 0;
   }
 
   wantsName(name: string): boolean {
@@ -78,8 +84,8 @@ export class PartFilter {
     return this.#onHost.length === 0 || this.#testAll(this.#onHost, hostId);
   }
 
-  /** Tests the labels of a target, and not its host. */
-  wantsTarget(target: SeriesPart): boolean {
+  /** Tests the labels of a target, and not its host. Other labels may be among them. */
+  wantsTarget(target: Pick<SeriesPart, "name" | "labels">): boolean {
     if (this.#instances !== undefined) {
       const labels = target.labels.filter(({ name }) => name === "instance");
       if (!isInSubset(this.#instances, target.name, { name: "", labels, kind: Kind.gauge })) return false;

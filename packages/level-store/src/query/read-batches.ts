@@ -25,7 +25,8 @@ interface BatchPart extends Omit<WantedHost, "extents"> {
 }
 
 /** A batch ends when it has reached one of these sizes. */
-export const batchMax: Readonly<Record<"bytes" | "extents", number>> = {
+export const batchMax: Readonly<Record<"bytes" | "extents" | "hosts", number>> = {
+  hosts: 1_024,
   bytes: 4 * 1024 * 1024,
   extents: 32_768,
 };
@@ -42,12 +43,18 @@ export class ReadBatch {
   #extents = 0;
 
   get isFull(): boolean {
-    return this.#bytes >= this.#bytesMax || this.#extents >= batchMax.extents;
+    return (
+      this.#bytes >= this.#bytesMax ||
+      this.#extents >= batchMax.extents ||
+      this.parts.length >= batchMax.hosts
+    );
   }
 
   hasRoomFor(extents: readonly FoundExtent[]): boolean {
     return (
-      this.#extents + extents.length < batchMax.extents && this.#bytes + bytesOf(extents) < this.#bytesMax
+      this.parts.length < batchMax.hosts &&
+      this.#extents + extents.length < batchMax.extents &&
+      this.#bytes + bytesOf(extents) < this.#bytesMax
     );
   }
 

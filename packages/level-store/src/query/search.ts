@@ -1,6 +1,8 @@
 import type { Kind, SeriesSelector, TimeRange } from "@mon/store";
 import type { SeriesTarget } from "@mon/store/internal";
-import type { HeadPart, HeadRequest, HostInHead } from "../head/head-index.ts";
+import type { HeadHosts, HostInHead } from "../head/entries.ts";
+import type { HeadPart } from "../head/head-index.ts";
+import type { HeadRequest } from "../head/head-selector.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import type { SeriesPart, Shape } from "../segments/series-parts.ts";
 import { Findings, type FoundHost } from "./findings.ts";
@@ -21,7 +23,7 @@ export interface FoundSeries {
 }
 
 export interface SearchOptions {
-  /** Ignores the other series of a target once a segment has one. Only the lists of targets are then complete. */
+  /** Finds only the targets. Unless the selector is approximate, they are exactly those with samples in the range. */
   readonly isForTargets?: boolean;
   /** Collects the values of a label instead of the series. */
   readonly values?: LabelValues;
@@ -31,9 +33,6 @@ export interface SearchOptions {
 
 /** What indexing a series of the head costs, in the unit of {@link Pace}. */
 const indexWork = 50;
-/** The approximate memory of a selected series of the head. */
-const headSeriesBytes = 80;
-
 /** Finds the series of a selector in segments and in the head, without reading samples. */
 export class Search {
   /** What could not be read. */
@@ -51,7 +50,7 @@ export class Search {
     selector: SeriesSelector & { readonly range: TimeRange },
     { isForTargets = false, values, hold }: SearchOptions = {},
   ) {
-    this.#found = new Findings(hold);
+    this.#found = new Findings(selector.range, hold);
     this.missing = this.#found.missing;
     this.#isForTargets = isForTargets;
     this.#isApproximate = selector.isApproximate === true;
@@ -61,36 +60,29 @@ export class Search {
     this.#pace = new Pace(this.#filter, selector.signal);
   }
 
-  /** Returns the hosts that have matching series, in order of id. */
-  hosts(): FoundHost[] {
-    return [...this.#found.hosts.keys()].sort().map((hostId) => this.#found.hosts.get(hostId)!);
+  /** Whether no series was found. */
+  get isEmpty(): boolean {
+    return this.#found.size === 0;
+  }
+
+  /** Yields the hosts that have matching series, in order of id. */
+  hosts(): Generator<FoundHost, void> {
+    return this.#found.hosts();
   }
 
   /** Returns the targets that have matching series. Those in the head may have no samples in the range. */
   targets(): SeriesTarget[] {
-    return Array.from(this.#found.foundTargets.keys(), (number) =>
-      seriesTargetOf(this.#found.targets.parts[number]!),
-    );
+    return this.#found.decodeTargets(this.#found.numbers());
   }
 
-  /** Returns exactly the targets of the series that {@link seriesOf} gives. */
-  async targetsInRange(): Promise<SeriesTarget[]> {
-    const targets = new Set<SeriesPart>();
-    const inHead = new Set<FoundHost>();
-    this.#found.foundTargets.forEach((host, number) => {
-      if (host.heads.length === 0) targets.add(this.#found.targets.parts[number]!);
-      else inHead.add(host);
-    });
-    for (const host of inHead) {
-      for (const { target } of this.seriesOf(host)) targets.add(target);
-      for (const { series } of host.heads)
-        if (this.#pace.isSpent(indexWork * series.length)) await this.#pace.breathe();
-    }
-    return Array.from(targets, seriesTargetOf);
+  /** Returns those of {@link targets} whose value of `instance` another one may have too. */
+  sharedTargets(): SeriesTarget[] {
+    return this.#found.decodeTargets(this.#found.withSharedInstance());
   }
 
+  /** Returns new objects for the extents of a host. */
   extentsOf(host: FoundHost): FoundExtent[] {
-    return this.#found.extents.of(host);
+    return this.#found.extentsOf(host);
   }
 
   storedBytesOf(extent: FoundExtent): number {
@@ -100,22 +92,26 @@ export class Search {
   /** Groups what was found of a host by series. */
   seriesOf(foundHost: FoundHost): FoundSeries[] {
     const { heads } = foundHost;
-    const found = new Map<number, FoundSeries>();
+    const all: FoundSeries[] = [];
+    // Most searches find one series of a host, which needs no map.
+    let found: Map<number, FoundSeries> | undefined;
+    let firstKey = 0;
     let firstTarget = -1;
     const seriesAt = (shape: number, target: number, kind: Kind): FoundSeries => {
       if (firstTarget < 0) firstTarget = target;
       // Most hosts have one target, and their keys are then small integers, which a map finds much faster than other numbers.
       const key = (target - firstTarget) * 2 ** 26 + shape;
-      let series = found.get(key);
+      let series = all.length > 0 && key === firstKey ? all[0] : found?.get(key);
       if (series === undefined) {
         series = {
           shape: this.#found.shapes.at(shape),
-          target: this.#found.targets.parts[target]!,
+          target: this.#found.targets.at(target),
           kind,
           extents: [],
           heads: [],
         };
-        found.set(key, series);
+        if (all.push(series) === 1) firstKey = key;
+        else found = (found ?? new Map()).set(key, series);
       } else if (kind < series.kind) series.kind = kind;
       return series;
     };
@@ -132,7 +128,7 @@ export class Search {
         else one.heads.push(head, i);
       }
     }
-    return [...found.values()];
+    return all;
   }
 
   addSegments(segments: readonly Segment[]): Promise<void> {
@@ -150,23 +146,33 @@ export class Search {
     const found = this.#found;
     const values = this.#values;
     if (values !== undefined) return this.#addHeadValues(parts, values);
-    const inSegments = this.#isForTargets ? new Set(found.foundTargets.keys()) : undefined;
-    const add = (host: HostInHead): number => {
-      const { series } = host;
-      found.hostOf(host.hostId).heads.push(host);
-      let previous = -1;
-      for (const { target } of series) {
-        if (target !== previous) found.hostOfTarget(target);
-        previous = target;
-      }
-      found.hold(headSeriesBytes * series.length);
+    if (this.#isForTargets) return this.#addHeadTargets(parts);
+    return this.#searchHead(parts, { numbers: found }, (hosts, id) => {
+      found.addHead(hosts, id);
       return indexWork;
-    };
-    return this.visitHead(parts, add, {
-      numbers: found,
-      isForTargets: this.#isForTargets && this.#isApproximate,
-      skipsTarget: inSegments && ((target) => inSegments.has(found.targets.numberOf(target))),
     });
+  }
+
+  #addHeadTargets(parts: readonly HeadPart[]): Promise<void> {
+    const found = this.#found;
+    const request = {
+      numbers: found,
+      isForTargets: this.#isApproximate,
+      skipsTarget: (number: number) => found.has(number),
+    };
+    if (this.#isApproximate) {
+      return this.#searchHead(parts, request, (hosts, id) => {
+        hosts.visitTargets(id, found.add);
+        hosts.clear();
+        return indexWork;
+      });
+    }
+    const add = (host: HostInHead): number => {
+      for (const [i, kind] of host.kinds(this.#range).entries())
+        if (kind !== undefined) found.add(host.series[i]!.target);
+      return indexWork * host.series.length;
+    };
+    return this.visitHead(parts, add, request);
   }
 
   #addHeadValues(parts: readonly HeadPart[], values: LabelValues): Promise<void> {
@@ -187,22 +193,34 @@ export class Search {
    *
    * @param visit - returns its work, where copying a sample counts 1
    */
-  async visitHead<Host extends HostInHead>(
+  visitHead<Host extends HostInHead>(
     parts: readonly HeadPart<Host>[],
     visit: (host: Host) => number,
-    request: Omit<HeadRequest, "filter">,
+    request: Omit<HeadRequest, "filter" | "hold">,
+  ): Promise<void> {
+    return this.#searchHead(parts, request, (hosts, id) => {
+      const work = visit(hosts.at(id));
+      hosts.clear();
+      return work;
+    });
+  }
+
+  async #searchHead<Host extends HostInHead>(
+    parts: readonly HeadPart<Host>[],
+    request: Omit<HeadRequest, "filter" | "hold">,
+    visit: (hosts: HeadHosts<Host>, id: number) => number,
   ): Promise<void> {
     const pace = this.#pace;
     const filter = this.#filter;
+    const found = this.#found;
     for (const part of parts) {
       // All queries share the index, so building it does not make this one long.
       for (const series of part.update(filter)) if (pace.isSpent(indexWork * series)) await pace.breathe(0);
-      for (const series of part.select({ ...request, filter }, (host) => pace.isSpent(visit(host))))
+      const wanted = { ...request, filter, hold: found.hold };
+      for (const series of part.select(wanted, (hosts, id) => pace.isSpent(visit(hosts, id)))) {
+        found.hold();
         if (pace.isSpent(shapeWork * series)) await pace.breathe();
+      }
     }
   }
-}
-
-function seriesTargetOf({ name, labels }: SeriesPart): SeriesTarget {
-  return { hostId: name, labels };
 }

@@ -1,12 +1,12 @@
 import { StoreError, type TimeRange } from "@mon/store";
 import type { Span } from "../segments/format.ts";
+import { type SegmentHost, targetsOf } from "../segments/host-list.ts";
 import type { Directory, Group, TargetDirectory } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
-import type { Shape } from "../segments/series-parts.ts";
-import { targetsOf } from "../segments/target-list.ts";
+import type { SeriesPart, Shape } from "../segments/series-parts.ts";
 import { deletedRanges } from "../segments/tombstone.ts";
 import { hoursIn, hoursOfAnyHost, hoursWithin, visibleHours } from "../segments/visibility.ts";
-import type { Findings, FoundHost } from "./findings.ts";
+import type { Findings } from "./findings.ts";
 import type { LabelValues } from "./label-values.ts";
 import { type Pace, shapeWork } from "./pace.ts";
 import type { PartFilter } from "./part-filter.ts";
@@ -29,6 +29,19 @@ const extentsMax = 8_000_000;
 const groupsAtOnce = { count: 32, bytes: 64 * 1024 } as const;
 /** The extents that are examined between two checks of the work. Each may run a regular expression on its target. */
 const extentsAtOnce = 256;
+
+/** Up to this many listed hosts are always looked up. */
+const lookedUpHostsMin = 1_024;
+/** The number of decoded targets that the search of a segment keeps. */
+const decodedMax = 16_384;
+
+/**
+ * The columns of {@link WantedTargets.rows}. `target` is the target's number in the search plus 1, or {@link unwanted}. The targets of
+ * a host share a place, whose number plus 1 is in `hostPlace` of the first.
+ */
+const column = { target: 0, hours: 1, place: 2, hostPlace: 3 } as const;
+const columns = 4;
+const unwanted = -1;
 
 /** Finds the extents of a selector's series in segments. */
 export class SegmentSearch {
@@ -163,7 +176,7 @@ export class SegmentSearch {
         for (let index = 0; group !== undefined && index < group.shapeCount; index++) {
           if (this.#pace.isSpent(1)) await this.#pace.breathe();
           if (mayMatch !== undefined && !mayMatch(begin + offset, index)) continue;
-          const end = group.firstExtentFrom(index, targets.first + targets.byOffset.length);
+          const end = group.firstExtentFrom(index, targets.end);
           let from = group.firstExtentFrom(index, targets.first);
           while (from < end && !this.#mayWant(group, from, hours, targets)) from++;
           const shape = from < end ? this.#wantedShape(group, index) : undefined;
@@ -185,9 +198,9 @@ export class SegmentSearch {
   }
 
   /** Tests an extent without its shape. Most shapes of a long segment may belong to pods that ended before the range. */
-  #mayWant(group: Group, extent: number, hours: number, { byOffset, first }: WantedTargets): boolean {
-    const target = byOffset[group.targets[extent]! - first];
-    if (target === false || (target?.found !== undefined && this.#isForTargets)) return false;
+  #mayWant(group: Group, extent: number, hours: number, { rows, first }: WantedTargets): boolean {
+    const state = rows[columns * (group.targets[extent]! - first) + column.target]!;
+    if (state === unwanted || (this.#isForTargets && state > 0 && this.#found.has(state - 1))) return false;
     return (group.hours[extent]! & hours) !== 0;
   }
 
@@ -210,65 +223,68 @@ export class SegmentSearch {
     if (candidates?.length === 0) return undefined;
     const first = candidates?.[0] ?? 0;
     const end = candidates === undefined ? directory.targets.length : candidates.at(-1)! + 1;
-    const byOffset: WantedTargets["byOffset"] = new Array(end - first);
-    const wanted: WantedTargets = { segment, directory, first, byOffset, places: new Map() };
+    const rows = new Int32Array(columns * (end - first));
+    const wanted: WantedTargets = { segment, directory, first, end, rows, decoded: [] };
     if (candidates === undefined) return wanted;
-    byOffset.fill(false);
+    for (let at = column.target; at < rows.length; at += columns) rows[at] = unwanted;
+    let isAnyWanted = false;
     for (const index of candidates) {
-      byOffset[index - first] = this.#testTarget(wanted, index);
+      if (this.#testTarget(wanted, index) !== unwanted) isAnyWanted = true;
       if (this.#pace.isSpent(shapeWork)) await this.#pace.breathe();
     }
-    return wanted.places.size === 0 ? undefined : wanted;
+    return isAnyWanted ? wanted : undefined;
   }
 
-  /** Returns false unless a target of a segment matches and has visible hours in the range. */
-  #testTarget({ segment, directory, places }: WantedTargets, index: number): WantedTarget | false {
-    const host = directory.targets.hostOf(index);
-    if (host === undefined) return false;
-    const range = this.#range;
-    const hours = visibleHours(host, segment) & hoursIn(host, range);
-    if (hours === 0 || !this.#filter.wantsHost(host.hostId)) return false;
-    const target = directory.targets.at(index);
-    if (!this.#filter.wantsTarget(target)) return false;
-    const number = this.#found.targets.numberOf(target);
-    const found = this.#found.foundTargets.get(number);
-    if (found !== undefined && this.#isForTargets) return false;
-    let place = places.get(host.index);
-    if (place === undefined) {
-      place = this.#found.extents.addPlace({ segment, host, range, hours }, directory);
-      places.set(host.index, place);
-    }
-    return { place, hours, number, found };
+  /** Fills the row of a target. It is wanted if it matches and has visible hours in the range. @returns its column `target` */
+  #testTarget({ segment, directory, first, rows }: WantedTargets, index: number): number {
+    const found = this.#found;
+    const at = columns * (index - first);
+    rows[at + column.target] = unwanted;
+    const host = directory.hosts.ofTarget(index);
+    if (host === undefined) return unwanted;
+    const hours = visibleHours(host, segment) & hoursIn(host, this.#range);
+    if (hours === 0 || !this.#filter.wantsHost(host.hostId)) return unwanted;
+    const number = directory.targets.numberIn(found.targets, index);
+    if (!found.wants(number, this.#filter) || (this.#isForTargets && found.has(number))) return unwanted;
+    const ofHost = columns * Math.max(0, host.firstTarget - first) + column.hostPlace;
+    if (rows[ofHost] === 0 && !this.#isForTargets && this.#values === undefined)
+      rows[ofHost] = 1 + found.extents.addPlace(segment, host, hours, directory);
+    rows[at + column.place] = rows[ofHost]! - 1;
+    rows[at + column.hours] = hours;
+    rows[at + column.target] = number + 1;
+    return number + 1;
   }
 
   /** Adds those of a shape's extents in [`first`, `end`) whose targets are wanted. @returns the work that it took */
   #addExtents(group: Group, part: Shape, first: number, end: number, targets: WantedTargets): number {
     const known = this.#found.extents.size;
+    const { rows } = targets;
     const { tombstones, expiry } = targets.segment;
     let shape = -1;
     for (let index = first; index < end; index++) {
       const offset = group.targets[index]! - targets.first;
-      targets.byOffset[offset] ??= this.#testTarget(targets, group.targets[index]!);
-      const target = targets.byOffset[offset];
-      if (target === false || (target.found !== undefined && this.#isForTargets)) continue;
-      const { number } = target;
-      const hours = target.hours & group.hours[index]!;
+      const at = columns * offset;
+      const state = rows[at + column.target] || this.#testTarget(targets, group.targets[index]!);
+      const number = state - 1;
+      if (state === unwanted || (this.#isForTargets && this.#found.has(number))) continue;
+      const hours = rows[at + column.hours]! & group.hours[index]!;
       if (hours === 0) continue;
       let deleted: readonly TimeRange[] | undefined;
       if (tombstones.length > 0 || expiry !== undefined) {
-        const place = this.#found.extents.place(target.place);
-        const ranges = deletedRanges(tombstones, part, this.#found.targets.parts[number]!, expiry);
-        if (ranges.some((range) => (hours & ~hoursWithin(place.host, range)) === 0)) continue;
-        if (ranges.some((range) => (hours & hoursIn(place.host, range)) !== 0)) deleted = ranges;
+        const { host, target } = decodedAt(targets, offset);
+        const ranges = deletedRanges(tombstones, part, target, expiry);
+        if (ranges.some((range) => (hours & ~hoursWithin(host, range)) === 0)) continue;
+        if (ranges.some((range) => (hours & hoursIn(host, range)) !== 0)) deleted = ranges;
       }
       if (this.#values !== undefined) {
         this.#values.add(part, deleted === undefined);
         continue;
       }
+      this.#found.add(number);
+      if (this.#isForTargets) continue;
       if (shape < 0) shape = this.#found.shapes.numberOf(part);
-      target.found ??= this.#found.hostOfTarget(number);
-      this.#found.extents.add(target.found, {
-        place: target.place,
+      this.#found.extents.add({
+        place: rows[at + column.place]!,
         group,
         index,
         shape,
@@ -292,11 +308,26 @@ function endOfBatch(spans: readonly Span[], begin: number): number {
 
 /** Lists, ascending, the indexes of the targets that may match, or returns undefined if all of them may. */
 function candidatesIn(directory: Directory, { hostIds, targetValues }: PartFilter): number[] | undefined {
-  const lists = hostIds
-    ? [...hostIds].flatMap((hostId) => directory.hosts.get(hostId) ?? []).map(targetsOf)
-    : targetValues &&
-      [...targetValues.values].map((value) => directory.targetsWith(targetValues.label, value));
-  return lists?.flat().sort((a, b) => a - b);
+  if (hostIds === undefined)
+    return targetValues && directory.targets.withValues(targetValues.label, targetValues.values);
+  // Testing each target costs less than looking up most of the hosts.
+  if (hostIds.size > lookedUpHostsMin && 4 * hostIds.size > directory.hosts.size) return undefined;
+  return [...hostIds]
+    .flatMap((hostId) => directory.hosts.get(hostId) ?? [])
+    .flatMap(targetsOf)
+    .sort((a, b) => a - b);
+}
+
+/** Returns a target with its host, for the test against deletes. */
+function decodedAt({ directory, first, end, decoded }: WantedTargets, offset: number): DecodedTarget {
+  if (decoded.length === 0) decoded.length = Math.min(end - first, decodedMax);
+  const index = first + offset;
+  let known = decoded[offset % decodedMax];
+  if (known?.index !== index) {
+    known = { index, host: directory.hosts.ofTarget(index)!, target: directory.targets.at(index) };
+    decoded[offset % decodedMax] = known;
+  }
+  return known;
 }
 
 /** The targets of a segment, from the first that may match to the last. */
@@ -304,20 +335,17 @@ interface WantedTargets {
   readonly segment: Segment;
   readonly directory: TargetDirectory;
   readonly first: number;
+  readonly end: number;
   /**
-   * A target is tested when the first extent refers to it, and is undefined until then. Where hosts come and go, most targets have
-   * only the series of alerts and of the hosts' history, which other queries never reach.
+   * A target is tested when the first extent refers to it, and its row has zeros until then. Where hosts come and go, most targets
+   * have only the series of alerts and of the hosts' history, which other queries never reach.
    */
-  readonly byOffset: (WantedTarget | false | undefined)[];
-  /** Maps the index of each wanted target's host to the number of its place. */
-  readonly places: Map<number, number>;
+  readonly rows: Int32Array;
+  readonly decoded: (DecodedTarget | undefined)[];
 }
 
-interface WantedTarget {
-  readonly place: number;
-  /** The hours of that place. */
-  readonly hours: number;
-  /** Its number in this search. */
-  readonly number: number;
-  found: FoundHost | undefined;
+interface DecodedTarget {
+  readonly index: number;
+  readonly host: SegmentHost;
+  readonly target: SeriesPart;
 }

@@ -36,7 +36,8 @@ const seriesPerTurn = 1_000;
 /** Lists the series that the segments and the head have in a range. */
 export async function* listSeries(deps: SelectDeps, selector: RangeSelector): AsyncGenerator<HostSeries> {
   using view = pinView(deps, selector.range);
-  const search = await searchIn(view, selector);
+  using held = new HeldMemory(selector.memory);
+  const search = await searchIn(view, selector, held);
   for (const reason of search.missing) deps.noteUnreadable(reason);
   let listed = 0;
   for (const host of search.hosts()) {
@@ -61,9 +62,10 @@ export async function listTargets(
   using view = pinView(deps, selector.range);
   if (!selector.isApproximate && view.segments.some(({ tombstones }) => tombstones.length > 0))
     return undefined;
-  const search = await searchIn(view, selector, { isForTargets: true });
+  using held = new HeldMemory(selector.memory);
+  const search = await searchIn(view, selector, { isForTargets: true, hold: held.hold });
   for (const reason of search.missing) deps.noteUnreadable(reason);
-  return selector.isApproximate ? search.targets() : await search.targetsInRange();
+  return search.targets();
 }
 
 /** Lists the values of a label in {@link listSeries}. @returns undefined if deleted or expired samples may hide one of them */
@@ -80,13 +82,14 @@ export async function listLabelValues(
   )
     return undefined;
   const values = new LabelValues(label);
+  using held = new HeldMemory(selector.memory);
   const search = await searchIn(
     view,
     { ...selector, isApproximate: false },
-    isOfTarget ? { isForTargets: true } : { values },
+    isOfTarget ? { isForTargets: true, hold: held.hold } : { values, hold: held.hold },
   );
   for (const reason of search.missing) deps.noteUnreadable(reason);
-  for (const { labels } of isOfTarget ? await search.targetsInRange() : []) {
+  for (const { labels } of isOfTarget ? search.targets() : []) {
     const target = { name: "", labels };
     if (values.needs(target)) values.add(target, true);
   }
@@ -126,15 +129,24 @@ export async function* selectSeries(deps: SelectDeps, selector: SampleSelector):
     for (const reason of damage) deps.noteUnreadable(reason);
     return losses.length === 0 ? damage : [...losses.splice(0), ...damage];
   };
-  let targets: HostRuns["targets"] = search.targets();
+  let isFirst = true;
   for await (const result of readFound(search, view.segments, selector)) {
     const { hostId, runs, continues, conflicts, release } = result;
-    yield { hostId, runs, continues, conflicts, release, missing: takeMissing(), targets };
-    targets = undefined;
+    const host = { hostId, runs, continues, conflicts, release, missing: takeMissing() };
+    yield isFirst ? withTargets(host, search) : host;
+    isFirst = false;
   }
   // A loss may be the reason why nothing was found. Only a host's result has `missing`, so an empty one is yielded.
   const missing = takeMissing();
   if (missing.length > 0) yield { hostId: selector.hostIds?.[0] ?? "", runs: [], missing };
+}
+
+/** A reader needs at most one of the two lists, so each is made when it is requested. */
+function withTargets(host: HostRuns, search: Search): HostRuns {
+  return Object.defineProperties(host, {
+    targets: { get: () => search.targets() },
+    sharedTargets: { get: () => search.sharedTargets() },
+  });
 }
 
 /** The segments and the durable part of the head at one moment. */

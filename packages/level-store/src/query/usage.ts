@@ -15,7 +15,7 @@ import { allChunks } from "../chunks/chunk-key.ts";
 import type { ReadDeps } from "../chunks/slice-reader.ts";
 import { type StoredChunk, scanChunks } from "../chunks/stored-chunk.ts";
 import { describeLoss } from "../database/damage.ts";
-import { SelectedHost } from "../head/head-index.ts";
+import { SelectedHost } from "../head/selected-host.ts";
 import type { TimeSet } from "../segments/page.ts";
 import { PartNumbers, seriesOf, shapeOf, targetOf } from "../segments/series-parts.ts";
 import { ShapeNumbers } from "../segments/shape-numbers.ts";

@@ -4,13 +4,20 @@ import { isSameBytes } from "@mon/store/internal";
 export class ByteTable {
   size = 0;
   /** The strings, one after another. Both are replaced when they grow. */
-  bytes: Uint8Array = new Uint8Array(256);
+  bytes: Uint8Array<ArrayBuffer> = new Uint8Array(256);
   view: DataView = new DataView(this.bytes.buffer);
   /** The offset of each string, followed by the end of the last. */
   #starts = new Uint32Array(16);
   #hashes = new Int32Array(16);
   /** An open-addressing hash table that holds number + 1, or 0 if empty. It is never more than half full. */
   #slots = new Int32Array(32);
+
+  readonly #hold: ((bytes: number) => void) | undefined;
+
+  /** @param hold - called before the table grows */
+  constructor(hold?: (bytes: number) => void) {
+    this.#hold = hold;
+  }
 
   get memoryBytes(): number {
     return this.bytes.length + 4 * this.#starts.byteLength;
@@ -47,7 +54,9 @@ export class ByteTable {
     const at = this.#starts[number]!;
     const length = end - start;
     if (at + length > this.bytes.length) {
-      const larger = new Uint8Array(Math.ceil(1.5 * (at + length)));
+      const capacity = Math.ceil(1.5 * (at + length));
+      this.#hold?.(capacity - this.bytes.length);
+      const larger = new Uint8Array(capacity);
       larger.set(this.bytes);
       this.bytes = larger;
       this.view = new DataView(larger.buffer);
@@ -63,6 +72,7 @@ export class ByteTable {
   }
 
   #growNumbers(): void {
+    this.#hold?.(4 * this.#starts.byteLength);
     this.#starts = new Uint32Array(this.#starts.buffer.transfer(2 * this.#starts.byteLength));
     this.#hashes = new Int32Array(this.#hashes.buffer.transfer(this.#starts.byteLength));
     this.#slots = new Int32Array(2 * this.#starts.length);
@@ -77,7 +87,7 @@ export class ByteTable {
   }
 }
 
-function hashOf(view: DataView, start: number, end: number): number {
+export function hashOf(view: DataView, start: number, end: number): number {
   let hash = end - start;
   for (let at = start; at < end; ) {
     const isWord = at + 4 <= end;

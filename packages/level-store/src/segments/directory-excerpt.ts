@@ -1,7 +1,8 @@
 import type { ExtentLayout } from "./extent-layout.ts";
 import type { Span } from "./format.ts";
-import type { Directory, Group, SegmentHost, TargetDirectory } from "./segment-index.ts";
-import { type SeriesPart, StoredPart } from "./series-parts.ts";
+import type { SegmentHost } from "./host-list.ts";
+import type { Directory, Group, TargetDirectory } from "./segment-index.ts";
+import type { SeriesPart } from "./series-parts.ts";
 
 /** Metrics with more targets or groups than this have no excerpt. */
 export const excerptMax = { targets: 64, groups: 2 } as const;
@@ -25,6 +26,7 @@ export class DirectoryExcerpt implements TargetDirectory {
   /** The targets that have the metrics, ascending. */
   readonly targetIndexes: readonly number[];
   readonly targets: TargetDirectory["targets"];
+  readonly hosts: TargetDirectory["hosts"];
   readonly times: ExtentLayout;
   readonly memoryBytes: number;
 
@@ -34,25 +36,30 @@ export class DirectoryExcerpt implements TargetDirectory {
     const targets = new Map<number, ExcerptTarget>();
     let bytes = baseBytes;
     for (const index of targetIndexes) {
-      const original = directory.targets.hostOf(index);
+      const original = directory.hosts.ofTarget(index);
       if (original === undefined) continue;
       const host = hosts.get(original.index) ?? { ...original, index: hosts.size };
       hosts.set(original.index, host);
-      // The key is a slice of the text of all targets.
-      const key = structuredClone(directory.targets.at(index).key);
-      targets.set(index, { host, part: new StoredPart(key, host.hostId) });
-      bytes += targetBytes + key.length;
+      const part = directory.targets.at(index);
+      targets.set(index, { host, part });
+      bytes += targetBytes + part.key.length;
     }
     this.groups = groups.map(({ at, size }) => ({ at, size }));
     this.targetIndexes = targetIndexes;
     this.targets = sparseList(directory.targets.length, targets);
+    this.hosts = sparseHosts(targets);
     this.times = directory.times.pick([...hosts.keys()]);
     this.memoryBytes = bytes;
   }
 }
 
 function sparseList(length: number, targets: ReadonlyMap<number, ExcerptTarget>): TargetDirectory["targets"] {
-  return { length, hostOf: (index) => targets.get(index)?.host, at: (index) => targets.get(index)!.part };
+  const at = (index: number): SeriesPart => targets.get(index)!.part;
+  return { length, at, numberIn: (table, index) => table.numberOf(at(index)) };
+}
+
+function sparseHosts(targets: ReadonlyMap<number, ExcerptTarget>): TargetDirectory["hosts"] {
+  return { ofTarget: (index) => targets.get(index)?.host };
 }
 
 /** Lists the targets that have some metrics, ascending. Returns undefined if they are too many, or a group is damaged. */

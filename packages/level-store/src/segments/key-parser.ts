@@ -92,7 +92,7 @@ export class KeyParser implements LabelSource {
 }
 
 /** Returns the end of the JSON string at `start`. */
-function stringEnd(bytes: Uint8Array, start: number): number {
+export function stringEnd(bytes: Uint8Array, start: number): number {
   if (bytes[start] !== char.quote) throw malformed(start);
   for (let at = start + 1; at < bytes.length; at++) {
     const byte = bytes[at];

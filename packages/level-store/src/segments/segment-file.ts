@@ -21,7 +21,14 @@ import { KeyParser } from "./key-parser.ts";
 import { LabelBlock } from "./label-index.ts";
 import { openFile, type ReadableFile } from "./open-file.ts";
 import { type Encoded, memoryOf } from "./page.ts";
-import { Directory, Group, readKeys, type ShapesReader, type TargetDirectory } from "./segment-index.ts";
+import {
+  Directory,
+  Group,
+  readKeys,
+  type ShapesReader,
+  splitDirectory,
+  type TargetDirectory,
+} from "./segment-index.ts";
 
 /** The caches that the segments of a store share. They are separate, so that a large read does not evict the indexes. */
 export interface SegmentCaches {
@@ -162,7 +169,9 @@ export class SegmentFile {
   /** Loads the checksums of a file that has them. @throws {StoreError} STORE_CORRUPT */
   checksums(): Promise<SegmentChecksums> {
     if (this.#checksums !== undefined) return this.#checksums;
-    const loading = this.#readTrailer((json) => new SegmentChecksums(JSON.parse(json.toString())));
+    const loading = this.directory().then(({ hosts }) =>
+      this.#readTrailer((json) => new SegmentChecksums(hosts, splitDirectory(json).record.checksums)),
+    );
     this.#checksums = loading;
     const forget = (): void => {
       this.#checksums = undefined;
@@ -174,7 +183,13 @@ export class SegmentFile {
   async #readTrailer<T>(parse: (json: Buffer) => T): Promise<T> {
     for (const span of this.trailers) {
       const trailer = bytesOf((await this.readSpans([span])).get(span.at));
-      if (trailer !== undefined) return this.#parsed(() => parse(decompressIndex(trailer.subarray(0, -4))));
+      if (trailer === undefined) continue;
+      return this.#parsed(() => {
+        const json = decompressIndex(trailer.subarray(0, -4));
+        const parsed = parse(json);
+        freeOwn(json);
+        return parsed;
+      });
     }
     throw unreadableFile(this.info.name);
   }

@@ -1,81 +1,52 @@
 /** The decoded directory of a segment and the indexes of its groups. */
 import { blockMs, StoreError } from "@mon/store";
 import { ByteReader } from "@mon/store/internal";
-import { HostBlocks } from "../host-blocks.ts";
 import { ExtentLayout } from "./extent-layout.ts";
 import { type DirectoryRecord, type GroupRecord, segmentVersion, type Window } from "./format.ts";
+import { type HostHours, HostList } from "./host-list.ts";
 import { LabelIndex } from "./label-index.ts";
 import { type BlockTimes, type Encoded, TimeSet } from "./page.ts";
 import type { ShapeList } from "./shape-list.ts";
-import { type TargetHost, TargetList, targetsOf } from "./target-list.ts";
+import { TargetList } from "./target-list.ts";
 
-/** A host in a segment. */
-export interface SegmentHost extends TargetHost {
-  /** The index of its time sets in {@link Directory.times}. */
-  readonly index: number;
-  /** It has one bit for each hour of the window in which the host has samples. */
-  readonly hours: number;
-  /** The start of the host's block in the first hour of the window. */
-  readonly firstBlockMs: number;
-  readonly minMs: number;
-  readonly maxMs: number;
-}
-
-/** The approximate memory of a decoded host, group or metric name. */
+/** The approximate memory of a decoded group or metric name. */
 const partBytes = 250;
 
 /** What a query needs of a directory to resolve the targets of extents, and to read their timestamps. */
 export interface TargetDirectory {
-  readonly targets: Pick<TargetList<SegmentHost>, "at" | "hostOf" | "length">;
+  readonly targets: Pick<TargetList, "at" | "numberIn" | "length">;
+  readonly hosts: Pick<HostList, "ofTarget">;
   readonly times: ExtentLayout;
 }
 
+/** A segment may have hundreds of thousands of hosts, so their part of the JSON is read into arrays, and never becomes objects. */
 export class Directory implements TargetDirectory, Window {
   readonly startHour: number;
   readonly hours: number;
   readonly level: number;
-  readonly targets: TargetList<SegmentHost>;
-  readonly hosts: Map<string, SegmentHost> = new Map();
+  readonly targets: TargetList;
+  readonly hosts: HostList;
   readonly times: ExtentLayout;
   readonly groups: readonly GroupRecord[];
   /** Maps a metric name to the indexes in `groups` that have series of it. */
   readonly groupsOfName: Map<string, number[]> = new Map();
   readonly labels: LabelIndex | undefined;
   readonly memoryBytes: number;
-  /** Maps a label name and a value to the indexes in `targets` that have it. A label is indexed when a query first matches on it. */
-  readonly #targetsOfLabel = new Map<string, Map<string | undefined, number[]>>();
 
-  /** @throws {StoreError} STORE_VERSION_UNKNOWN */
+  /**
+   * @param json - is overwritten
+   * @throws {StoreError} STORE_VERSION_UNKNOWN
+   */
   constructor(json: Buffer) {
-    const record: DirectoryRecord = JSON.parse(json.toString());
-    if (record.version !== segmentVersion) {
-      const remedy = "a newer version of mon wrote it: open it with that version";
-      throw new StoreError("STORE_VERSION_UNKNOWN", `a segment has format ${record.version}; ${remedy}`);
-    }
+    const { record, targetsAt, hosts } = splitDirectory(json);
     this.startHour = record.startHour;
     this.hours = record.hours;
     this.level = record.level;
     this.groups = record.groups;
     this.labels = record.labels && new LabelIndex(record.labels);
-    const windowMs = record.startHour * blockMs;
-    for (const [index, [hostId, hours, minMs, maxMs]] of record.hosts.entries()) {
-      const firstBlockMs = new HostBlocks(hostId).startOf(windowMs + blockMs - 1);
-      this.hosts.set(hostId, {
-        hostId,
-        index,
-        hours,
-        firstBlockMs,
-        minMs,
-        maxMs,
-        firstTarget: 0,
-        endTarget: 0,
-      });
-    }
-    this.targets = new TargetList(record.targets, this.hosts);
-    this.times = new ExtentLayout(
-      record.timesAt,
-      Uint32Array.from(record.hosts, (host) => host[4]),
-    );
+    this.targets = new TargetList(new Uint8Array(json.buffer, json.byteOffset, json.length), targetsAt);
+    this.hosts = new HostList(hosts, this.targets, record.startHour * blockMs);
+    this.times = new ExtentLayout(record.timesAt, this.hosts.timesBytes);
     for (const [index, { names }] of record.groups.entries()) {
       for (const name of names) {
         const groups = this.groupsOfName.get(name);
@@ -85,26 +56,54 @@ export class Directory implements TargetDirectory, Window {
     }
     this.memoryBytes =
       this.targets.memoryBytes +
+      this.hosts.memoryBytes +
+      this.times.fileBlockIndexes.byteLength +
+      this.times.offsets.byteLength +
       (this.labels?.memoryBytes ?? 0) +
-      partBytes * (this.hosts.size + this.groups.length + this.groupsOfName.size);
+      partBytes * (this.groups.length + this.groupsOfName.size);
   }
+}
 
-  /** Returns the indexes of the targets whose label has a value. */
-  targetsWith(label: string, value: string): readonly number[] {
-    let byValue = this.#targetsOfLabel.get(label);
-    if (byValue === undefined) {
-      const labelOf = (index: number): string | undefined =>
-        this.targets.at(index).labels.find(({ name }) => name === label)?.value;
-      byValue = Map.groupBy([...this.hosts.values()].flatMap(targetsOf), labelOf);
-      this.#targetsOfLabel.set(label, byValue);
-    }
-    return byValue.get(value) ?? [];
+/** The parts of a directory's JSON. */
+interface SplitDirectory {
+  readonly record: Omit<DirectoryRecord, "targets" | "hosts">;
+  /** The offset of the first target. */
+  readonly targetsAt: number;
+  /** The elements of `hosts`. */
+  readonly hosts: Uint8Array;
+}
+
+/**
+ * Parses all of a directory but its targets and hosts, which every release writes next to each other. A string cannot contain the
+ * texts that mark them, because its quotes are escaped.
+ *
+ * @throws {StoreError} STORE_VERSION_UNKNOWN
+ */
+export function splitDirectory(json: Buffer): SplitDirectory {
+  const marks = ['"targets":[', '],"hosts":[', '],"timesAt":'] as const;
+  const targets = json.indexOf(marks[0]);
+  const hosts = json.indexOf(marks[1], targets);
+  const end = json.indexOf(marks[2], hosts);
+  const isSplit = targets >= 0 && hosts >= 0 && end >= 0;
+  const record: SplitDirectory["record"] = JSON.parse(
+    isSplit ? json.toString(undefined, 0, targets) + json.toString(undefined, end + 2) : json.toString(),
+  );
+  if (record.version !== segmentVersion) {
+    const remedy = "a newer version of mon wrote it: open it with that version";
+    throw new StoreError("STORE_VERSION_UNKNOWN", `a segment has format ${record.version}; ${remedy}`);
   }
+  if (!isSplit) throw new RangeError("a directory lacks its targets or hosts");
+  const hostsAt = hosts + marks[1].length;
+  return {
+    record,
+    targetsAt: targets + marks[0].length,
+    hosts: new Uint8Array(json.buffer, json.byteOffset + hostsAt, end - hostsAt),
+  };
 }
 
 /** Reads a host's time sets. @param hours - one bit for each hour that is wanted. @returns them by hour of the window */
 export function readTimes(
-  host: SegmentHost,
+  host: HostHours,
   { memory, start, end }: Encoded,
   hours: number,
 ): (BlockTimes | undefined)[] {

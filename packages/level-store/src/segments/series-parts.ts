@@ -80,6 +80,19 @@ export function targetOf(hostId: string, labels: readonly Label[]): SeriesPart {
   );
 }
 
+/** Whether the labels of two series of a host give the same target. */
+export function haveSameTarget(a: readonly Label[], b: readonly Label[]): boolean {
+  if (a === b) return true;
+  for (let i = 0, j = 0; ; i++, j++) {
+    // Most labels of neighbouring series are the same objects.
+    if (i < a.length && j < b.length && a[i] === b[j]) continue;
+    while (i < a.length && !targetLabels.has(a[i]!.name)) i++;
+    while (j < b.length && !targetLabels.has(b[j]!.name)) j++;
+    if (i === a.length || j === b.length) return i === a.length && j === b.length;
+    if (a[i]!.name !== b[j]!.name || a[i]!.value !== b[j]!.value) return false;
+  }
+}
+
 /** Joins the parts of a series. The names of target labels are ASCII, so string order puts them where byte order does. */
 export function seriesOf(shape: Shape, target: SeriesPart, kind: Kind): Series {
   const ofShape = shape.labels;

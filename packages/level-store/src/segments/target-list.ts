@@ -1,81 +1,112 @@
-import { type SeriesPart, StoredPart } from "./series-parts.ts";
+import { viewOf } from "../database/key.ts";
+import { hashOf } from "./byte-table.ts";
+import { NumberTable } from "./number-table.ts";
+import type { SeriesPart } from "./series-parts.ts";
+import {
+  compareBytes,
+  idEndOf,
+  idOffset,
+  quoted,
+  type TargetKeys,
+  targetFromKey,
+  valueHashOf,
+} from "./target-keys.ts";
+import type { TargetTable } from "./target-table.ts";
 
-/** A host whose targets are the indexes from `firstTarget` up to, but not including, `endTarget`. */
-export interface TargetHost {
-  readonly hostId: string;
-  firstTarget: number;
-  endTarget: number;
-}
+const char = { quote: 0x22, comma: 0x2c, backslash: 0x5c, close: 0x5d } as const;
 
-/** The decoded targets of a host are cached if it has at most this many. */
-const cachedPerHostMax = 16;
-/** The approximate memory of a target without its text: in this list, and in addition when it is decoded. */
-const listedBytes = 20;
-const decodedBytes = 300;
+/** Up to this many values are searched for one by one. */
+const searchedValuesMax = 8;
 
-/**
- * The targets of a segment, in the order of their keys, in which those of a host follow each other. The series of alerts and of the
- * hosts' history have a target for each host that they describe, so where hosts come and go, a few ids have tens of thousands. The list
- * therefore holds only the text of their labels, and decodes a target when it is requested.
- */
-export class TargetList<Host extends TargetHost> {
+/** The targets of a segment, in the order of their keys, in which those of a host follow each other. They stay bytes until one is requested. */
+export class TargetList implements TargetKeys {
   readonly length: number;
-  readonly memoryBytes: number;
-  readonly #hosts: readonly (Host | undefined)[];
-  /** What follows the host id in each key, joined, and the offset at which each begins. */
-  readonly #text: string;
-  readonly #starts: Uint32Array;
-  readonly #decoded: (SeriesPart | undefined)[];
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+  readonly #text: Buffer;
+  readonly #starts = new NumberTable(1);
+  /** For each label that a query has matched on, the hash of its value in each target. */
+  readonly #valueHashes = new Map<string, Int32Array>();
 
-  /** @param hosts - the hosts that have samples, by id; their ranges of targets must be empty, and are set here */
-  constructor(keys: readonly string[], hosts: ReadonlyMap<string, Host>) {
-    this.length = keys.length;
-    this.#decoded = new Array(keys.length);
-    this.#starts = new Uint32Array(keys.length + 1);
-    const texts: string[] = [];
-    this.#hosts = keys.map((key, index) => {
-      // A host id has no character that JSON escapes.
-      const idEnd = key.indexOf('"', 2);
-      texts.push(key.slice(idEnd));
-      this.#starts[index + 1] = this.#starts[index]! + key.length - idEnd;
-      const host = hosts.get(key.slice(2, idEnd));
-      if (host?.endTarget === 0) host.firstTarget = index;
-      if (host !== undefined) host.endTarget = index + 1;
-      return host;
-    });
-    this.#text = texts.join("");
-    const cached = this.#hosts.reduce(
-      (count, host) => count + Number(host !== undefined && isCached(host)),
-      0,
-    );
-    this.memoryBytes = this.#text.length + listedBytes * keys.length + decodedBytes * cached;
+  /**
+   * @param json - is overwritten from `start` to the end of the list
+   * @param start - the offset that follows the bracket of a JSON array of keys
+   * @throws {RangeError} if the array is malformed
+   */
+  constructor(json: Uint8Array, start: number) {
+    const starts = this.#starts;
+    let at = start;
+    let end = start;
+    starts.add();
+    while (json[at] === char.quote) {
+      at++;
+      // A key is JSON itself, so its string escapes only quotes and backslashes.
+      for (let byte = json[at++]; byte !== char.quote; byte = json[at++]) {
+        if (byte === char.backslash) byte = json[at++];
+        if (byte === undefined) throw new RangeError("the last target of a directory is incomplete");
+        json[end++] = byte;
+      }
+      starts.set(starts.add(), 0, end - start);
+      if (json[at] === char.comma) at++;
+    }
+    if (json[at] !== char.close)
+      throw new RangeError(`the targets of a directory are malformed at byte ${at}`);
+    this.length = starts.size - 1;
+    this.bytes = json.slice(start, end);
+    this.view = viewOf(this.bytes);
+    this.#text = Buffer.from(this.bytes.buffer);
   }
 
-  /** Returns undefined if the target's host has no samples in the segment. */
-  hostOf(index: number): Host | undefined {
-    return this.#hosts[index];
+  /** The approximate memory, with the hashes of one label. */
+  get memoryBytes(): number {
+    return this.bytes.length + 2 * this.#starts.memoryBytes;
   }
 
-  /** @throws {RangeError} if the target's host has no samples in the segment */
+  startOf(index: number): number {
+    return this.#starts.get(index, 0);
+  }
+
+  /** Returns a new object. */
   at(index: number): SeriesPart {
-    const known = this.#decoded[index];
-    if (known !== undefined) return known;
-    const host = this.#hosts[index];
-    if (host === undefined) throw new RangeError(`the target ${index} has no host`);
-    const key = `["${host.hostId}${this.#text.slice(this.#starts[index], this.#starts[index + 1])}`;
-    const target = new StoredPart(key, host.hostId);
-    if (isCached(host)) this.#decoded[index] = target;
-    return target;
+    return targetFromKey(this.#text.toString(undefined, this.startOf(index), this.startOf(index + 1)));
   }
-}
 
-/** Lists the indexes of a host's targets. */
-export function targetsOf({ firstTarget, endTarget }: TargetHost): number[] {
-  const indexes: number[] = [];
-  for (let index = firstTarget; index < endTarget; index++) indexes.push(index);
-  return indexes;
-}
+  /** Returns the number that a table gives to a target. */
+  numberIn(table: TargetTable, index: number): number {
+    return table.keys.numberOf(this.view, this.startOf(index), this.startOf(index + 1));
+  }
 
-function isCached({ firstTarget, endTarget }: TargetHost): boolean {
-  return endTarget - firstTarget <= cachedPerHostMax;
+  hostIdAt(index: number): string {
+    const start = this.startOf(index);
+    return this.#text.toString("latin1", start + idOffset, idEndOf(this.bytes, start));
+  }
+
+  /** Compares the host id of a target with one that is given as bytes. */
+  compareHostId(index: number, id: Uint8Array, idStart: number, idEnd: number): number {
+    const start = this.startOf(index);
+    return compareBytes(this.bytes, start + idOffset, idEndOf(this.bytes, start), id, idStart, idEnd);
+  }
+
+  /** Returns the ascending indexes of the targets whose label has one of some values, and rarely of others. */
+  withValues(label: string, values: ReadonlySet<string>): number[] {
+    const hashes = this.#valueHashes.get(label) ?? this.#hashValues(label);
+    const wanted = new Set(Array.from(values, quoted).map((bytes) => hashOf(viewOf(bytes), 0, bytes.length)));
+    const indexes: number[] = [];
+    if (wanted.size > searchedValuesMax) {
+      for (let index = 0; index < hashes.length; index++) if (wanted.has(hashes[index]!)) indexes.push(index);
+      return indexes;
+    }
+    for (const hash of wanted)
+      for (let index = hashes.indexOf(hash); index >= 0; index = hashes.indexOf(hash, index + 1))
+        indexes.push(index);
+    return indexes.sort((a, b) => a - b);
+  }
+
+  #hashValues(label: string): Int32Array {
+    const name = quoted(label);
+    const hashes = new Int32Array(this.length);
+    for (let index = 0; index < hashes.length; index++) hashes[index] = valueHashOf(this, index, name) ?? 0;
+    this.#valueHashes.set(label, hashes);
+    return hashes;
+  }
 }

@@ -1,6 +1,6 @@
 import { blockMs, type TimeRange } from "@mon/store";
 import type { Window } from "./format.ts";
-import type { SegmentHost } from "./segment-index.ts";
+import type { HostHours, SegmentHost } from "./host-list.ts";
 
 /** The partitions of a segment that count as deleted. They stay in the file until it is merged or removed. */
 export interface Hidden {
@@ -17,7 +17,7 @@ export function visibleHours(host: SegmentHost, { trimmedMs, removed }: Hidden):
 }
 
 /** Returns one bit for each hour of the window in which a host may have samples of a range. */
-export function hoursIn({ firstBlockMs, minMs, maxMs }: SegmentHost, { startMs, endMs }: TimeRange): number {
+export function hoursIn({ firstBlockMs, minMs, maxMs }: HostHours, { startMs, endMs }: TimeRange): number {
   if (startMs > maxMs || endMs < minMs) return 0;
   const first = Math.floor((startMs - firstBlockMs) / blockMs);
   return hoursBelow(Math.floor((endMs - firstBlockMs) / blockMs) + 1) & ~hoursBelow(first);
@@ -31,7 +31,7 @@ export function hoursOfAnyHost({ startHour }: Window, { startMs, endMs }: TimeRa
 
 /** Returns one bit for each of a host's hours of the window in which a range has all of its samples. */
 export function hoursWithin(
-  { firstBlockMs, minMs, maxMs }: SegmentHost,
+  { firstBlockMs, minMs, maxMs }: HostHours,
   { startMs, endMs }: TimeRange,
 ): number {
   const first = startMs <= minMs ? 0 : Math.ceil((startMs - firstBlockMs) / blockMs);
@@ -40,7 +40,7 @@ export function hoursWithin(
 }
 
 /** Lists the starts of a host's blocks in some hours, ascending. */
-export function blockStartsOf({ firstBlockMs }: SegmentHost, hours: number): number[] {
+export function blockStartsOf({ firstBlockMs }: HostHours, hours: number): number[] {
   const starts: number[] = [];
   for (let hour = 0; hours >>> hour !== 0; hour++)
     if ((hours >>> hour) & 1) starts.push(firstBlockMs + hour * blockMs);

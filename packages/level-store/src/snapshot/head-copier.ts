@@ -1,9 +1,9 @@
 import type { TimeRange } from "@mon/store";
-import { createSampleMemory, type GatheredSamples, type SampleMemory } from "../head/gathered-samples.ts";
-import type { SelectedHost } from "../head/head-index.ts";
+import { type GatheredSamples, type SampleMemory, sampleMemoryOf } from "../head/gathered-samples.ts";
 import type { SeriesNumbers } from "../head/head-selector.ts";
-import { PartNumbers } from "../segments/series-parts.ts";
+import type { SelectedHost } from "../head/selected-host.ts";
 import { ShapeNumbers } from "../segments/shape-numbers.ts";
+import { TargetTable } from "../segments/target-table.ts";
 import type { CopiedBatch, HeadCopy } from "./head-copy.ts";
 
 /** The length of a copy in numbers, unless one host needs more. From 256 KiB on, glibc maps new pages for each allocation. */
@@ -19,7 +19,7 @@ let scratch: SampleMemory | undefined;
 /** Copies hosts out of the head. It runs on the main thread, so it creates no object for each series. */
 export class HeadCopier implements SeriesNumbers {
   readonly shapes: ShapeNumbers = new ShapeNumbers();
-  readonly targets: PartNumbers = new PartNumbers();
+  readonly targets: TargetTable;
   readonly #range: TimeRange;
   readonly #hold: (bytes: number) => void;
   readonly #batches: CopiedBatch[] = [];
@@ -29,11 +29,12 @@ export class HeadCopier implements SeriesNumbers {
   constructor(range: TimeRange, hold: (bytes: number) => void) {
     this.#range = range;
     this.#hold = hold;
+    this.targets = new TargetTable(hold);
   }
 
   /** @returns the work that it took, in samples */
   readonly add = (host: SelectedHost): number => {
-    scratch ??= createSampleMemory(copyLength.max);
+    scratch ??= sampleMemoryOf(new Float64Array(copyLength.max));
     const samples = host.gather(this.#range, scratch);
     const kinds = host.hasMixedKinds ? host.kinds(this.#range) : undefined;
     const copy = this.#withRoomFor(2 * samples.timestampsAt);
@@ -54,27 +55,32 @@ export class HeadCopier implements SeriesNumbers {
       labels.push(name, value);
       textBytes += copiedLabelBytes + name.length + value.length;
     }
+    const { keys } = this.targets;
     const { numbers, starts } = this.shapes.list();
     this.#hold(textBytes + numbers.byteLength + starts.byteLength);
     return {
       labels,
       shapes: { numbers: numbers.slice(), starts },
-      targets: this.targets.parts.map(({ key }) => key),
+      targets: {
+        bytes: keys.bytes,
+        starts: new Uint32Array(keys.size + 1).map((_, number) => keys.startOf(number)),
+      },
       batches: this.#batches,
     };
   }
 
   #withRoomFor(length: number): OpenCopy {
-    const capacity = this.#open?.memory.numbers.length ?? 0;
+    const capacity = this.#open?.numbers.length ?? 0;
     if (this.#open !== undefined && this.#open.used + length <= capacity) return this.#open;
     this.#close();
     const grown = Math.max(length, copyLength.min, Math.min(8 * capacity, copyLength.max));
     this.#hold(Float64Array.BYTES_PER_ELEMENT * grown);
-    const memory = createSampleMemory(grown);
+    const numbers = new Float64Array(grown);
     this.#open = {
       series: [],
       layout: [],
-      memory,
+      numbers,
+      words: new Int32Array(numbers.buffer),
       used: 0,
     };
     return this.#open;
@@ -82,12 +88,12 @@ export class HeadCopier implements SeriesNumbers {
 
   #close(): void {
     if (this.#open === undefined) return;
-    const { series, layout, memory } = this.#open;
+    const { series, layout, numbers } = this.#open;
     this.#open = undefined;
     this.#hold(Int32Array.BYTES_PER_ELEMENT * (series.length + layout.length));
     this.#batches.push({
       series: new Uint32Array(series),
-      runs: { numbers: memory.numbers, layout: new Int32Array(layout) },
+      runs: { numbers, layout: new Int32Array(layout) },
     });
   }
 }
@@ -96,7 +102,8 @@ interface OpenCopy {
   readonly series: number[];
   /** As in `PackedRuns`. */
   readonly layout: number[];
-  readonly memory: SampleMemory;
+  readonly numbers: Float64Array<ArrayBuffer>;
+  readonly words: Int32Array;
   used: number;
 }
 
@@ -107,7 +114,7 @@ function appendRun(
   series: number,
 ): void {
   const { layout } = copy;
-  const { numbers, words } = copy.memory;
+  const { numbers, words } = copy;
   const start = starts[series]!;
   const length = ends[series]! - start;
   let timesAt = layout.at(-3) ?? 0;

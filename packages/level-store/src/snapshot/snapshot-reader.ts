@@ -4,7 +4,6 @@ import type { ShardedSelector } from "../query/part-filter.ts";
 import { listSeries, type SelectDeps, selectSeries } from "../query/select.ts";
 import { createCaches, type SegmentCaches, SegmentFile } from "../segments/segment-file.ts";
 import { Segment } from "../segments/segment-list.ts";
-import { partFromKey, type SeriesPart } from "../segments/series-parts.ts";
 import { Tombstone } from "../segments/tombstone.ts";
 import { headPartOf } from "./head-copy.ts";
 import type { SegmentState, SnapshotData } from "./take-snapshot.ts";
@@ -15,8 +14,6 @@ export interface OpenedSnapshot extends Querier {
   readonly damage: readonly string[];
 }
 
-/** The total length of the keys whose parts are kept. It covers the targets of some 20,000 hosts. */
-const keysLengthMax = 1_048_576;
 const sweepMs = 60_000;
 /** A file that no snapshot has listed for this long is forgotten. It may have been deleted. */
 const unlistedMsMax = 600_000;
@@ -25,9 +22,6 @@ const unlistedMsMax = 600_000;
 export class SnapshotReader {
   /** By the id of the list and the name of the file. */
   readonly #files = new Map<string, { readonly file: SegmentFile; listedMs: number }>();
-  /** The parsed targets of the head, which each snapshot repeats. */
-  readonly #parts = new Map<string, SeriesPart>();
-  #keysLength = 0;
   #caches: SegmentCaches | undefined;
   /** The expiry of the last snapshot that had one. Its rules are compiled only when it changes. */
   #expiry: Expiry | undefined;
@@ -45,7 +39,7 @@ export class SnapshotReader {
     // The store holds the pins.
     const pinned = {
       segments: states.map((state) => this.#segmentOf(list, state, expiry && this.#expiry)),
-      parts: [headPartOf(head, this.#partOf)],
+      parts: [headPartOf(head)],
       [Symbol.dispose]() {},
     };
     const deps: SelectDeps = {
@@ -83,19 +77,6 @@ export class SnapshotReader {
       tombstones: deletions.map((deletion) => new Tombstone(deletion)),
     });
   }
-
-  readonly #partOf = (key: string): SeriesPart => {
-    const known = this.#parts.get(key);
-    if (known !== undefined) return known;
-    if (this.#keysLength > keysLengthMax) {
-      this.#parts.clear();
-      this.#keysLength = 0;
-    }
-    const part = partFromKey(key);
-    this.#parts.set(key, part);
-    this.#keysLength += key.length;
-    return part;
-  };
 
   #evictIdle(): void {
     const nowMs = performance.now();

@@ -62,6 +62,7 @@ export async function takeSnapshot(
       runs.numbers.buffer,
       runs.layout.buffer,
     ]);
+    buffers.push(head.targets.bytes.buffer, head.targets.starts.buffer);
     return { data, buffers, release };
   } catch (error) {
     release([]);

@@ -295,7 +295,8 @@ export class HostSeriesSource implements SeriesSource {
         ...(hostIds && { hostIds: [...hostIds].sort() }),
       };
       for await (const host of this.#view.select(selector)) {
-        if (host.targets !== undefined && alternatives.length === 1) shared.addAll(host.targets);
+        const targets = alternatives.length === 1 ? (host.sharedTargets ?? host.targets) : undefined;
+        if (targets !== undefined) shared.addAll(targets);
         const position = { selector: index, hostId: host.hostId };
         if (host.runs.some(isPartRun)) yield* this.#joined(host, selector, request, { shared, position });
         else for (const batch of this.#samplesOf(host, shared, position)) yield batch;

@@ -1,0 +1,158 @@
+import { blockMs, blockStart, type Kind, type TimeRange } from "@mon/store";
+import type { Slabs } from "@mon/store/internal";
+import { firstFrom } from "../chunks/block-walk.ts";
+import { blockEnd } from "../host-blocks.ts";
+import type { Samples } from "../segments/page.ts";
+import type { HeadSelection, HeadSeries, HostInHead, Row } from "./entries.ts";
+import {
+  countIn,
+  type GatheredSamples,
+  gatherSamples,
+  type SampleMemory,
+  samplesAt,
+} from "./gathered-samples.ts";
+import { type GenerationIndex, none } from "./generation-index.ts";
+
+/** Reads the selected series of a host from the journal's memory. */
+export class SelectedHost implements HostInHead {
+  readonly hostId: string;
+  readonly series: readonly HeadSeries[];
+  readonly #selection: HeadSelection;
+  readonly #index: GenerationIndex;
+  readonly #entries: number;
+  readonly #slabs: Slabs;
+  /** A reader asks for the kinds and the samples of the same range, one right after the other. The second call takes these. */
+  #rows: readonly Row[] | undefined;
+  #rangeOfRows: TimeRange | undefined;
+
+  /** @param entries - only the entries below this count are read */
+  constructor(
+    hostId: string,
+    selection: HeadSelection,
+    index: GenerationIndex,
+    entries: number,
+    slabs: Slabs,
+  ) {
+    this.hostId = hostId;
+    this.series = selection.series;
+    this.#selection = selection;
+    this.#index = index;
+    this.#entries = entries;
+    this.#slabs = slabs;
+  }
+
+  get hasMixedKinds(): boolean {
+    return this.#selection.hasMixedKinds;
+  }
+
+  kinds(range: TimeRange): (Kind | undefined)[] {
+    const { lists } = this.#selection;
+    const all = this.#index.lists.series;
+    const kinds = new Array<Kind | undefined>(this.series.length);
+    for (const { list, first, end } of this.#rowsOnce(range)) {
+      const { places, series } = lists[list]!;
+      for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++) {
+        const { kind } = all[places[i]!]!;
+        if (kind <= (kinds[series[i]!] ?? kind)) kinds[series[i]!] = kind;
+      }
+    }
+    return kinds;
+  }
+
+  /** Returns the folded samples of each series in a range (R4). Consecutive series share equal timestamps. */
+  samples(range: TimeRange): Samples[] {
+    const gathered = this.gather(range);
+    const samples = new Array<Samples>(this.series.length);
+    for (let i = 0; i < samples.length; i++)
+      samples[i] = samplesAt(gathered, i, i === 0 ? undefined : samples[i - 1]!.timestampsMs);
+    return samples;
+  }
+
+  /** Like {@link samples}, without an object for each series. @param scratch - is overwritten if it is large enough */
+  gather(range: TimeRange, scratch?: SampleMemory): GatheredSamples {
+    return gatherSamples(
+      this.#rowsOnce(range),
+      this.#index.lists.flags,
+      this.#selection,
+      scratch,
+      this.#slabs,
+    );
+  }
+
+  /** Counts the samples of each series in a range, repeats included. */
+  count(range: TimeRange): number[] {
+    return countIn(this.#rowsIn(range), this.#selection);
+  }
+
+  /** Returns the timestamps in a range at which any of the series may have a sample. */
+  timestamps(range: TimeRange): number[] {
+    return this.#rowsIn(range)
+      .flatMap(({ timestampMs, columns }) =>
+        columns === undefined ? timestampMs : [...columns.timestampsMs],
+      )
+      .sort((a, b) => a - b);
+  }
+
+  /** Lists the blocks that have samples of a range, ascending. */
+  blocks(range: TimeRange): TimeRange[] {
+    const starts = new Set(
+      this.#rowsIn(range).map(({ timestampMs }) => blockStart(this.hostId, timestampMs)),
+    );
+    return [...starts].sort((a, b) => a - b).map((startMs) => ({ startMs, endMs: blockEnd(startMs) }));
+  }
+
+  #rowsOnce(range: TimeRange): readonly Row[] {
+    const known = this.#rangeOfRows === range ? this.#rows : undefined;
+    const rows = known ?? this.#rowsIn(range);
+    this.#rows = known === undefined ? rows : undefined;
+    this.#rangeOfRows = range;
+    return rows;
+  }
+
+  /** Returns the rows that have selected series in a range. Those of each series ascend by their first timestamp there. */
+  #rowsIn({ startMs, endMs }: TimeRange): Row[] {
+    const index = this.#index;
+    const { lists, hasRepeats } = this.#selection;
+    const { timestampsMs } = index.entries;
+    const found: Row[] = [];
+    let isSorted = true;
+    for (let list = 0; list < lists.length; list++) {
+      const { link, places } = lists[list]!;
+      let laterMs = hasRepeats ? (found.at(-1)?.timestampMs ?? endMs) : endMs;
+      for (let number = index.lastRowOf(link); number !== none; number = index.previousRow(number)) {
+        const entry = index.entryOf(number);
+        // Columns may begin up to a block before the range.
+        if (
+          entry >= this.#entries ||
+          timestampsMs[entry]! > endMs ||
+          timestampsMs[entry]! + blockMs < startMs
+        )
+          continue;
+        const next = firstFrom(places, index.firstPlaceOf(number));
+        if (next === places.length || places[next]! >= index.endPlaceOf(number)) continue;
+        const row = clipped(index.rowAt(link, number, list), startMs, endMs);
+        if (row.timestampMs < startMs || row.timestampMs > endMs) continue;
+        isSorted &&= row.timestampMs <= laterMs;
+        laterMs = row.timestampMs;
+        found.push(row);
+      }
+    }
+    found.reverse();
+    return isSorted ? found : found.sort((a, b) => a.timestampMs - b.timestampMs);
+  }
+}
+
+/** Cuts a row's columns to a range. A row that has no samples there is returned as it is, and its timestamp is outside the range. */
+function clipped(row: Row, startMs: number, endMs: number): Row {
+  const { columns } = row;
+  if (columns === undefined) return row;
+  const from = firstFrom(columns.timestampsMs, startMs);
+  const to = firstFrom(columns.timestampsMs, Math.floor(endMs) + 1);
+  if (from >= to || to - from === columns.timestampsMs.length) return row;
+  const timestampsMs = columns.timestampsMs.subarray(from, to);
+  return {
+    ...row,
+    timestampMs: timestampsMs[0]!,
+    columns: { ...columns, timestampsMs, base: columns.base + from },
+  };
+}
