@@ -46,11 +46,14 @@ export {
 } from "./discovery/ip-range.ts";
 export type { DialOptions } from "./discovery/scan.ts";
 export { defaultScanPaceOptions, type ProbeOutcome, type ScanPaceOptions } from "./discovery/scan-pace.ts";
+export { defineNumberRow, type NumberRowClass } from "./number-row.ts";
 export type { HostKind, HostOrigin, HostSource, HostTransition, Maintenance } from "./registry/host.ts";
 export type { HostOrder } from "./registry/host-page.ts";
 export { isHistoryOnly, strongerKind } from "./registry/host-profile.ts";
 export { recordOf } from "./registry/host-record.ts";
 export { decodeHostsCommand } from "./registry/hosts-command.ts";
+export { Interner, internLabels } from "./registry/interner.ts";
+export { RecordTable } from "./registry/record-table.ts";
 export type { MachineIdentity } from "./registry/series-evidence.ts";
 export type { HostHandover } from "./registry/takeover.ts";
 export type { FeedItem, WatchOptions } from "./registry/transition-feed.ts";

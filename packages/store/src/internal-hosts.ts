@@ -29,6 +29,9 @@ const brokerLengthMax = { history: 100, canary: 64 } as const;
 
 const hourOf = (atMs: number): string => new Date(atMs).toISOString().slice(0, "2026-01-01T00".length);
 const partOf = (key: string): number => murmur3(Buffer.from(key)).low % parts;
+const baseIdsOf = (code: string): string[] =>
+  Array.from({ length: parts }, (_, part) => `${ruleHostPrefix}${code}-${part}`);
+const baseIds = { rules: baseIdsOf(writers.rules), recorder: baseIdsOf(writers.recorder) } as const;
 
 /** Whether an id is that of an internal host, which is not watched. */
 export function isInternalHost(hostId: string): boolean {
@@ -42,7 +45,7 @@ export function isUnlistedHost(hostId: string): boolean {
 
 /** Returns the base id for the series with this key. It is the same on every broker. */
 export function ruleHostId(writer: "rules" | "recorder", key: string): string {
-  return `${ruleHostPrefix}${writers[writer]}-${partOf(key)}`;
+  return baseIds[writer][partOf(key)]!;
 }
 
 /**
@@ -76,16 +79,17 @@ export function canaryHostId(brokerId: string, probe: number): string {
 }
 
 /**
- * Returns the id under which a broker stores a host's history when the broker's own id has too many series. The id changes every
+ * Returns a function for the id under which a broker stores a host's history when the broker's own id has too many series. The id changes every
  * six hours, so that the series of departed hosts end, leave memory, and expire with their data.
  *
  * @param begunMs - when the broker last switched to extra ids, which it uses for the rest of those six hours
  */
-export function historyHostId(brokerId: string, host: string, atMs: number, begunMs = 0): string {
+export function historyHostIds(brokerId: string, atMs: number, begunMs = 0): (host: string) => string {
   const startMs = Math.floor(atMs / historyPeriodMs) * historyPeriodMs;
   const extra = Math.floor((Math.min(begunMs, atMs) - startMs) / extraPeriodMs);
   const name = `${brokerId.slice(0, brokerLengthMax.history)}${extra > 0 ? `.x${extra}` : ""}`;
-  return `${name}.hosts-${hourOf(startMs)}-${partOf(host)}`;
+  const ids = Array.from({ length: parts }, (_, part) => `${name}.hosts-${hourOf(startMs)}-${part}`);
+  return (host) => ids[partOf(host)]!;
 }
 
 /** Returns the ids under which a broker may have stored a host's history in a range of time. Its own id is first. */
@@ -95,7 +99,7 @@ export async function findHistoryHostIds(
 ): Promise<string[]> {
   const ids = [brokerId];
   for (let period = Math.floor(startMs / historyPeriodMs); period * historyPeriodMs <= endMs; period++)
-    ids.push(historyHostId(brokerId, host, period * historyPeriodMs));
+    ids.push(historyHostIds(brokerId, period * historyPeriodMs)(host));
   // Few brokers have extra ids, so listing them is cheaper than trying each possible one.
   const prefix = `${brokerId.slice(0, brokerLengthMax.history)}.x`;
   const limit = parts * Math.ceil((endMs - startMs) / extraPeriodMs);

@@ -112,7 +112,7 @@ export {
   baseRuleHostId,
   canaryHostId,
   findHistoryHostIds,
-  historyHostId,
+  historyHostIds,
   hostsWithoutRuleIds,
   hourlyRuleHostId,
   isInternalHost,

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import {
   canaryHostId,
-  historyHostId,
+  historyHostIds,
   hourlyRuleHostId,
   isInternalHost,
   isPastRuleHost,
@@ -18,8 +18,8 @@ it.each([
   ["mon-rules.hosts-0000-00-00T00-5.hosts-2026-01-05T07-5", hourlyRuleHostId(baseId, atMs, atMs), true],
   ["mon-rules.hosts-0000-00-00T02-0.b1.hosts-0000-00-00T02-0", canaryHostId("b1", 0), true],
   ["mon-rules.hosts-0000-00-00T02-0.b1.7.hosts-0000-00-00T02-0", canaryHostId("b1", 7), true],
-  ["b1.hosts-2026-01-05T06-5", historyHostId("b1", "web-4", atMs), false],
-  ["b1.x9.hosts-2026-01-05T06-5", historyHostId("b1", "web-4", atMs, atMs), false],
+  ["b1.hosts-2026-01-05T06-5", historyHostIds("b1", atMs)("web-4"), false],
+  ["b1.x9.hosts-2026-01-05T06-5", historyHostIds("b1", atMs, atMs)("web-4"), false],
 ])("builds and recognises the stored id %s", (stored, id, isUnlisted) => {
   expect([id, isInternalHost(id), isUnlistedHost(id)]).toEqual([stored, true, isUnlisted]);
 });

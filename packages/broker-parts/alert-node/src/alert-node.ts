@@ -373,8 +373,15 @@ export class AlertNode {
     // The query engine is loaded in a separate step, so that requests are served between the two imports.
     await import("@mon/promql");
     await nextTurn();
-    const { AlertEngine, createTargetLabels, Recorder, StoredRuleStore, withHostStates, withMutedTargets } =
-      await import("./loaded-later.ts");
+    const {
+      AlertEngine,
+      cheaperHostQuery,
+      createTargetLabels,
+      Recorder,
+      StoredRuleStore,
+      withHostStates,
+      withMutedTargets,
+    } = await import("./loaded-later.ts");
     const notifier = await this.#loadNotifier();
     if (this.#isStopped) return;
     const coordinator = this.#coordinator;
@@ -404,6 +411,7 @@ export class AlertNode {
     const store = new StoredRuleStore({
       series: async () => withMutedTargets(await withStates(), mutedHosts),
       ...stored,
+      rewrite: (expression, atMs) => cheaperHostQuery(expression, atMs, clock.now()),
       onPartialResult: () => coordinator.awaitDetection(draining),
       writer: "rules",
     });

@@ -8,11 +8,10 @@ const statusName = "mon_host_status";
 export const repeatMs = 60_000;
 const lookBackMs = 300_000;
 
-/** The values that were last written for a host. */
-interface Written {
-  readonly isUp: boolean | undefined;
-  readonly states: readonly string[];
-}
+/** The samples of this many hosts are built and written at a time. */
+const hostsPerWrite = 2_000;
+const upLabels = Labels.empty.with("__name__", hostUpName);
+const statusLabels = Labels.empty.with("__name__", statusName);
 
 /**
  * Records `mon_host_up` and `mon_host_status` for all hosts. Changes are written at the next evaluation, and all series
@@ -21,7 +20,8 @@ interface Written {
 export class HostHistory {
   readonly #store: Pick<RuleStore, "select" | "write">;
   readonly #hosts: HostStates;
-  #written = new Map<string, Written>();
+  /** The state that was last written for each host. A list has the states that a previous process did not end. */
+  readonly #written = new Map<string, string | readonly string[]>();
   #repeatAtMs = 0;
 
   constructor(store: Pick<RuleStore, "select" | "write">, hosts: HostStates) {
@@ -40,8 +40,7 @@ export class HostHistory {
       for (const { labels, values } of batch) {
         if (values.at(-1) !== 1) continue;
         const instance = labels.get("instance");
-        const states = [...(this.#written.get(instance)?.states ?? []), labels.get("state")];
-        this.#written.set(instance, { isUp: undefined, states });
+        this.#written.set(instance, [this.#written.get(instance) ?? [], labels.get("state")].flat());
       }
     }
   }
@@ -49,34 +48,55 @@ export class HostHistory {
   /** Writes the changes in O(hosts). @throws if the write fails, in which case the next call writes the same changes */
   async evaluate(atMs: number): Promise<void> {
     const isRepeated = atMs >= this.#repeatAtMs;
-    const present = new Map<string, Written>();
-    const samples: RuleSample[] = [];
+    let changes: Change[] = [];
+    await this.#endAbsent(atMs);
     for (const [instance, isUp, state] of this.#hosts()) {
-      const before = this.#written.get(instance);
-      const states = [state];
-      present.set(instance, { isUp, states });
-      if (!isRepeated && before?.isUp === isUp && before.states[0] === state) continue;
-      const left = before?.states.filter((old) => old !== state) ?? [];
-      samples.push(upSample(instance, Number(isUp)), ...statusSamples(instance, states, 1));
-      samples.push(...statusSamples(instance, left, undefined));
+      if (!isRepeated && this.#written.get(instance) === state) continue;
+      if (changes.push({ instance, isUp, state }) < hostsPerWrite) continue;
+      await this.#write(changes, atMs);
+      changes = [];
     }
-    for (const [instance, { states }] of this.#written) {
-      if (!present.has(instance))
-        samples.push(upSample(instance, undefined), ...statusSamples(instance, states, undefined));
-    }
-    if (samples.length > 0) await this.#store.write(samples, atMs);
-    this.#written = present;
+    await this.#write(changes, atMs);
     if (isRepeated) this.#repeatAtMs = atMs + repeatMs;
+  }
+
+  async #endAbsent(atMs: number): Promise<void> {
+    let present = 0;
+    for (const [instance] of this.#hosts()) if (this.#written.has(instance)) present++;
+    if (present === this.#written.size) return;
+    const absent = new Set(this.#written.keys());
+    for (const [instance] of this.#hosts()) absent.delete(instance);
+    const changes = Array.from(absent, (instance) => ({ instance }));
+    for (let at = 0; at < changes.length; at += hostsPerWrite)
+      await this.#write(changes.slice(at, at + hostsPerWrite), atMs);
+  }
+
+  async #write(changes: readonly Change[], atMs: number): Promise<void> {
+    if (changes.length === 0) return;
+    const samples: RuleSample[] = [];
+    for (const { instance, isUp, state } of changes) {
+      const before = this.#written.get(instance);
+      const status = statusLabels.with("instance", instance);
+      samples.push({
+        labels: upLabels.with("instance", instance),
+        value: isUp === undefined ? undefined : Number(isUp),
+      });
+      if (state !== undefined) samples.push({ labels: status.with("state", state), value: 1 });
+      if (before === undefined || before === state) continue;
+      for (const left of [before].flat())
+        if (left !== state) samples.push({ labels: status.with("state", left), value: undefined });
+    }
+    await this.#store.write(samples, atMs);
+    for (const { instance, state } of changes) {
+      if (state === undefined) this.#written.delete(instance);
+      else this.#written.set(instance, state);
+    }
   }
 }
 
-function upSample(instance: string, value: number | undefined): RuleSample {
-  return { labels: Labels.from(Object.entries({ __name__: hostUpName, instance })), value };
-}
-
-function statusSamples(instance: string, states: readonly string[], value: 1 | undefined): RuleSample[] {
-  return states.map((state) => ({
-    labels: Labels.from(Object.entries({ __name__: statusName, instance, state })),
-    value,
-  }));
+/** What to write for a host. Its series end if it has no state. */
+interface Change {
+  readonly instance: string;
+  readonly isUp?: boolean;
+  readonly state?: string;
 }

@@ -7,7 +7,7 @@ export { answerAlerts } from "./alert-routes.ts";
 export { ApiServer } from "./api-v2/api-server.ts";
 export { problemsOfAlertFiles, problemsOfRoutingFile } from "./check-alert-files.ts";
 export { authoredRules, editRule } from "./edit-rule.ts";
-export { withHostStates } from "./host-states.ts";
+export { cheaperHostQuery, withHostStates } from "./host-states.ts";
 export { explainAlertRoute } from "./inspect/explain-route.ts";
 export { getAlert } from "./inspect/get-alert.ts";
 export { listAlertHistory } from "./inspect/list-history.ts";

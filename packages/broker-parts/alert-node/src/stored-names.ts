@@ -13,7 +13,9 @@ const originalNamesLabel = "mon_original_names";
  */
 export function storedLabels(labels: Labels, isReversible: boolean): Labels {
   const metric = labels.get("__name__");
-  let stored = labels.with("__name__", metric.replaceAll(/[^\w:]+/g, "_").replace(/^(?=\d)/, "_"));
+  let stored = isLabelName(metric)
+    ? labels
+    : labels.with("__name__", metric.replaceAll(/[^\w:]+/g, "_").replace(/^(?=\d)/, "_"));
   const originals = new Map<string, string>();
   for (const [name, value] of labels) {
     if (isLabelName(name)) continue;

@@ -18,6 +18,8 @@ export interface StoredRuleStoreDeps {
   readonly evaluate?:
     | ((stored: StoredSeries, query: string, atMs: number) => Promise<RuleAnswer>)
     | undefined;
+  /** Returns an equivalent query to evaluate instead. */
+  readonly rewrite?: (query: string, atMs: number) => string;
   /** Stores reports without filtering out NaN or infinite values. */
   readonly submit: (reports: readonly PlainReport[]) => Promise<Outcome>;
   readonly submitHistograms: ProtocolIntake["submitHistograms"];
@@ -33,7 +35,10 @@ export interface StoredRuleStoreDeps {
   readonly signal: AbortSignal;
 }
 
-/** After this many series have ended, the rest move to new host ids, so that the store can evict the ended ones from memory. */
+/**
+ * After this many series have ended, the rest move to new host ids, so that the store can evict the ended ones from memory. Moving costs
+ * as much as creating them, so it also waits until as many have ended as one evaluation has written.
+ */
 const endedSeriesMax = 4_096;
 const samplesPerBatch = 1_000;
 /** Prometheus's stale marker. */
@@ -48,7 +53,9 @@ export class StoredRuleStore implements RuleStore {
   readonly #reads: SharedReads;
   readonly #queue = new QueryQueue();
   /** When the host ids were last rotated, and how many series have ended since. */
-  #ids = { begunMs: 0, endedSeries: 0 };
+  #ids = { begunMs: 0, endedSeries: 0, liveSeries: 0 };
+  /** The last timestamp that was written, and the number of its samples. */
+  #last = { timestampMs: 0, samples: 0 };
 
   constructor(deps: StoredRuleStoreDeps) {
     this.#deps = deps;
@@ -56,7 +63,7 @@ export class StoredRuleStore implements RuleStore {
   }
 
   async query(query: string, atMs: number): Promise<RuleAnswer> {
-    const answer = await this.#queue.run(() => this.#query(query, atMs));
+    const answer = await this.#queue.run(() => this.#query(this.#deps.rewrite?.(query, atMs) ?? query, atMs));
     if (answer.missing.length > 0) await this.#deps.onPartialResult?.();
     return answer;
   }
@@ -91,16 +98,14 @@ export class StoredRuleStore implements RuleStore {
       value,
       histogram,
     }));
-    if (this.#ids.endedSeries >= endedSeriesMax) this.#ids = { begunMs: timestampMs, endedSeries: 0 };
-    const { begunMs } = this.#ids;
-    for (const { value } of samples) if (value === undefined) this.#ids.endedSeries++;
+    const idOf = hostIdsOf(this.#deps.writer, timestampMs, this.#rotate(samples, timestampMs));
     let problem: Error | undefined;
     // Samples are submitted in batches, because the intake limits the batch size and other work can run in between.
     for (let start = 0; start < samples.length; start += samplesPerBatch) {
       const { refusal, rejection } = await this.#submit(
         samples.slice(start, start + samplesPerBatch),
         timestampMs,
-        begunMs,
+        idOf,
       );
       if (refusal !== undefined)
         problem ??= new StoreError("STORE_UNAVAILABLE", `could not store the result: ${refusal}`);
@@ -111,14 +116,26 @@ export class StoredRuleStore implements RuleStore {
     if (problem !== undefined) throw problem;
   }
 
+  /** Counts the samples of a write. @returns when the host ids for them were begun */
+  #rotate(samples: readonly RuleSample[], timestampMs: number): number {
+    if (this.#ids.endedSeries >= Math.max(endedSeriesMax, this.#ids.liveSeries))
+      this.#ids = { begunMs: timestampMs, endedSeries: 0, liveSeries: 0 };
+    if (this.#last.timestampMs !== timestampMs) this.#last = { timestampMs, samples: 0 };
+    for (const { value } of samples) {
+      if (value === undefined) this.#ids.endedSeries++;
+      else this.#last.samples++;
+    }
+    this.#ids.liveSeries = Math.max(this.#ids.liveSeries, this.#last.samples);
+    return this.#ids.begunMs;
+  }
+
   /** @returns the messages of the first refusal and the first rejection */
   async #submit(
     samples: readonly RuleSample[],
     timestampMs: number,
-    begunMs: number,
+    hostOf: (sample: RuleSample) => string,
   ): Promise<Record<"refusal" | "rejection", string | undefined>> {
-    const { submit, submitHistograms, writer } = this.#deps;
-    const hostOf = (one: RuleSample): string => hostIdOf(writer, one, timestampMs, begunMs);
+    const { submit, submitHistograms } = this.#deps;
     const byHost = Map.groupBy(
       samples.filter(({ histogram }) => histogram === undefined),
       hostOf,
@@ -146,29 +163,33 @@ export class StoredRuleStore implements RuleStore {
   }
 }
 
-function hostIdOf(
+/** Returns a function for the host id of a sample at a time. */
+function hostIdsOf(
   writer: StoredRuleStoreDeps["writer"],
-  { labels }: RuleSample,
   atMs: number,
   begunMs: number,
-): string {
-  const name = labels.get("__name__");
-  const isPerHost = alertSeriesNames.has(name) || name.startsWith("mon_host_");
-  // A segment indexes each pair of host id and instance, so all series about one instance use the same id.
-  const spreadBy = (isPerHost && labels.get("instance")) || labels.key;
-  const baseId = ruleHostId(writer, spreadBy);
-  return isPerHost ? hourlyRuleHostId(baseId, atMs, begunMs) : baseId;
+): (sample: RuleSample) => string {
+  const hourlyIds = new Map<string, string>();
+  return ({ labels }) => {
+    const name = labels.get("__name__");
+    const isPerHost = name.startsWith("mon_host_") || alertSeriesNames.has(name);
+    // A segment indexes each pair of host id and instance, so all series about one instance use the same id.
+    const baseId = ruleHostId(writer, (isPerHost && labels.get("instance")) || labels.key);
+    if (!isPerHost) return baseId;
+    if (!hourlyIds.has(baseId)) hourlyIds.set(baseId, hourlyRuleHostId(baseId, atMs, begunMs));
+    return hourlyIds.get(baseId)!;
+  };
 }
 
-function plainSample({ labels, value }: RuleSample): PlainSample {
-  const others = [...labels].filter(([name]) => name !== "__name__");
-  const hasInstance = labels.get("instance") !== "";
-  return {
-    name: labels.get("__name__"),
-    labels: [...others, ...(hasInstance ? [] : [["instance", noInstance] as const])].map(([name, text]) => ({
-      name,
-      value: text,
-    })),
-    ...(value === undefined ? { value: Number.NaN, nan: stale } : { value }),
-  };
+function plainSample({ labels: all, value }: RuleSample): PlainSample {
+  const labels: { name: string; value: string }[] = [];
+  let name = "";
+  let hasInstance = false;
+  for (const [label, text] of all) {
+    if (label === "__name__") name = text;
+    else labels.push({ name: label, value: text });
+    hasInstance ||= label === "instance";
+  }
+  if (!hasInstance) labels.push({ name: "instance", value: noInstance });
+  return value === undefined ? { name, labels, value: Number.NaN, nan: stale } : { name, labels, value };
 }

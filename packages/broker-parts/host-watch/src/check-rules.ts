@@ -16,6 +16,7 @@ interface Rule {
 }
 
 const exampleHost: Readonly<Record<Placeholder, string>> = { host: "host", address: "192.0.2.1" };
+const noChecks: readonly CheckSpec[] = [];
 
 /** Which checks a host has: those of the configuration, and a TCP check of an address that was listed or registered. */
 export class CheckRules {
@@ -62,6 +63,7 @@ export class CheckRules {
    * one of its placeholders is unknown. O(rules).
    */
   of(host: Host): readonly CheckSpec[] {
+    if (this.#rules.length === 0 && host.addresses.length === 0) return noChecks;
     const known = { host: host.hostId, address: host.addresses.at(-1)?.replace(/:\d+$/, "") };
     const specs = new Map<string, CheckSpec>();
     for (const { rule, spec, needs } of this.#rules) {

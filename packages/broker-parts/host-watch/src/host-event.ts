@@ -43,13 +43,13 @@ export function applyHostEvent(monitor: HostMonitor, event: HostEvent): HostEven
     monitor.handedOver(key, event.handover);
     return "applied";
   }
-  if (!monitor.owns(key)) return "not owner";
   if (event.is === "sighting") {
+    if (!monitor.owns(key)) return "not owner";
     // The address may belong to another host by now.
     const host = monitor.see(event.sighting);
     return host === undefined ? "refused" : typeof host === "string" ? "not owner" : "applied";
   }
-  return isApplied(monitor, event) ? "applied" : "refused";
+  return isApplied(monitor, event) ? "applied" : monitor.owns(key) ? "refused" : "not owner";
 }
 
 function isApplied(

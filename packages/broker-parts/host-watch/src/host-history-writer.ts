@@ -2,9 +2,10 @@ import type { CheckResult, RegistryTransition } from "@mon/hostmgr/hosts";
 import type { Intake, PlainReport, PlainSample } from "@mon/intake";
 import type { QuerySource } from "@mon/query";
 import { type Logger, Recurring } from "@mon/runtime";
-import { historyHostId } from "@mon/store/internal";
+import { historyHostIds } from "@mon/store/internal";
 import { checkStatuses, hostStates } from "./host-message.ts";
 import { codeOfReason } from "./host-reasons.ts";
+import { recordsMax } from "./watched-hosts-max.ts";
 
 /** Dependencies of {@link HostHistoryWriter}. */
 export interface HostHistoryWriterDeps {
@@ -14,7 +15,8 @@ export interface HostHistoryWriterDeps {
   /** Used to look up how many series the broker's own id has. */
   readonly source: () => QuerySource;
   readonly logger: Logger;
-  /** Maximum number of buffered samples; by default 50,000. Further samples are dropped. */
+  readonly isWatched: (key: string) => boolean;
+  /** Maximum number of buffered samples of checks; by default 50,000. Further samples are dropped. */
   readonly samplesMax?: number;
   /**
    * Lowers {@link ownSeriesMax} for a broker with little memory. After this many state changes, the history also moves to new
@@ -25,13 +27,22 @@ export interface HostHistoryWriterDeps {
 
 const writeEveryMs = 10_000;
 /**
- * Once the broker's own id has this many series, the history goes to other ids; see {@link historyHostId}. A host may have 50,000
+ * Once the broker's own id has this many series, the history goes to other ids; see {@link historyHostIds}. A host may have 50,000
  * series. Under constant host churn the history alone would use them up, and an agent on the broker's machine could no longer
  * report.
  */
 const ownSeriesMax = 20_000;
 /** Samples per report. The intake accepts 10,000 by default, and more than that may be buffered after a start. */
 const samplesPerReport = 1_000;
+/** About this many samples are built and submitted at a time, so that a mass failure does not block the event loop. */
+const samplesAtOnce = 8_000;
+/**
+ * The arrival of a host is stored for at most this many hosts in a period. Its series would double the cost of a small device or a function,
+ * and would say only that nothing is wrong.
+ */
+const arrivals = { max: 5_000, periodMs: 600_000 } as const;
+/** Each watched host can become suspect and down between two writes, and nothing is dropped. Beyond this, changes are. */
+const changesMax = 2 * recordsMax;
 
 /** A sample, and the host that it describes. */
 interface HostSample {
@@ -49,6 +60,11 @@ export class HostHistoryWriter {
   /** The buffered samples by timestamp, then by series. A later sample replaces an earlier one. */
   #waiting = new Map<number, Map<string, HostSample>>();
   #size = 0;
+  /** The buffered changes of state, the oldest first. */
+  #changes: RegistryTransition[] = [];
+  #arrivals = { begunMs: Number.NEGATIVE_INFINITY, hosts: 0 };
+  /** The hosts that are still registered, and whose arrival was not stored. */
+  readonly #unstored = new Set<string>();
   readonly #seriesMax: number;
   /** When the history last switched to extra ids, and the number of state changes since. Each change may be a new host's. */
   #ids = { begunMs: 0, changes: 0 };
@@ -77,37 +93,74 @@ export class HostHistoryWriter {
   }
 
   /** Changes keep their exact time, because a host may change twice in a second, with a flush in between. */
-  changed({ key: host, to, reason, atMs }: RegistryTransition): void {
-    if (++this.#ids.changes > this.#seriesMax) this.#ids = { begunMs: atMs, changes: 0 };
-    this.#add(atMs, "mon_host_state", { host }, hostStates.valueOf(to));
-    this.#add(atMs, "mon_host_state_reason", { host }, codeOfReason(reason));
+  changed(transition: RegistryTransition): void {
+    if (this.#isUnstoredArrival(transition) || this.#changes.length >= changesMax) return;
+    if (++this.#ids.changes > this.#seriesMax) this.#ids = { begunMs: transition.atMs, changes: 0 };
+    this.#changes.push(transition);
+  }
+
+  /** A host arrives by becoming registered and then healthy. Both changes are stored, or neither. */
+  #isUnstoredArrival({ key, from, to, atMs }: RegistryTransition): boolean {
+    if (from !== undefined) return this.#unstored.delete(key) && to === "healthy";
+    if (to !== "registered" && to !== "healthy") return false;
+    if (Math.abs(atMs - this.#arrivals.begunMs) >= arrivals.periodMs) {
+      this.#arrivals = { begunMs: atMs, hosts: 0 };
+      this.#forgetUnwatched();
+    }
+    if (++this.#arrivals.hosts <= arrivals.max) {
+      this.#unstored.delete(key);
+      return false;
+    }
+    if (this.#arrivals.hosts % (8 * this.#seriesMax) === 0) this.#forgetUnwatched();
+    if (to === "registered") this.#unstored.add(key);
+    return true;
+  }
+
+  #forgetUnwatched(): void {
+    for (const key of this.#unstored) if (!this.#deps.isWatched(key)) this.#unstored.delete(key);
   }
 
   /** Writes the buffered samples, without retrying. Never rejects. */
   async flush(): Promise<void> {
-    if (this.#size === 0) return;
-    const { nodeId, intake, logger } = this.#deps;
+    if (this.#size + this.#changes.length === 0) return;
+    const { intake, logger } = this.#deps;
     const own = await this.#ownSeries();
+    const [waiting, changes] = [this.#waiting, this.#changes];
     // This assumes that each sample creates a new series, which is true after a start.
-    const isFull = own + this.#size > this.#seriesMax;
-    const waiting = this.#waiting;
+    const isFull = own + this.#size + 2 * changes.length > this.#seriesMax;
     this.#waiting = new Map();
+    this.#changes = [];
     this.#size = 0;
-    const reports: PlainReport[] = [];
-    for (const [timestampMs, samples] of waiting) {
-      const idOf = ({ host }: HostSample): string =>
-        isFull ? historyHostId(nodeId, host, timestampMs, this.#ids.begunMs) : nodeId;
-      for (const [hostId, ofId] of Map.groupBy(samples.values(), idOf)) {
-        for (let begin = 0; begin < ofId.length; begin += samplesPerReport) {
-          const part = ofId.slice(begin, begin + samplesPerReport);
-          reports.push({ hostId, timestampMs, samples: part.map(({ sample }) => sample) });
-        }
-      }
+    let lost = 0;
+    const submit = async (reports: readonly PlainReport[]): Promise<void> => {
+      // Each report is submitted as its own batch, because together they may exceed the intake's batch limit.
+      const outcomes = await Promise.all(reports.map((report) => intake().native.submit([report])));
+      lost += outcomes.filter(({ refusals, rejections }) => refusals.length + rejections.length > 0).length;
+    };
+    let reports: PlainReport[] = [];
+    let samples = 0;
+    for (const [timestampMs, part] of partsOf(waiting, changes)) {
+      reports.push(...this.#reportsOf(part, timestampMs, isFull));
+      samples += part.length;
+      if (samples < samplesAtOnce) continue;
+      await submit(reports);
+      reports = [];
+      samples = 0;
     }
-    // Each report is submitted as its own batch, because together they may exceed the intake's batch limit.
-    const outcomes = await Promise.all(reports.map((report) => intake().native.submit([report])));
-    const lost = outcomes.filter(({ refusals, rejections }) => refusals.length + rejections.length > 0);
-    if (lost.length > 0) logger.warn({ reports: lost.length }, "could not store all of the hosts' history");
+    await submit(reports);
+    if (lost > 0) logger.warn({ reports: lost }, "could not store all of the hosts' history");
+  }
+
+  #reportsOf(samples: readonly HostSample[], timestampMs: number, isFull: boolean): PlainReport[] {
+    const { nodeId } = this.#deps;
+    const idOf = isFull ? historyHostIds(nodeId, timestampMs, this.#ids.begunMs) : () => nodeId;
+    return [...Map.groupBy(samples, ({ host }) => idOf(host))].flatMap(([hostId, ofId]) =>
+      Array.from(slicesOf(ofId, samplesPerReport), (part) => ({
+        hostId,
+        timestampMs,
+        samples: part.map(({ sample }) => sample),
+      })),
+    );
   }
 
   async #ownSeries(): Promise<number> {
@@ -139,4 +192,30 @@ export class HostHistoryWriter {
     const sent = Object.entries(labels).map(([label, text]) => ({ name: label, value: text }));
     samples.set(series, { host: labels.host, sample: { name, labels: sent, value } });
   }
+}
+
+/** Yields the samples of checks and of changes, in parts with one timestamp. */
+function* partsOf(
+  checks: ReadonlyMap<number, ReadonlyMap<string, HostSample>>,
+  changes: readonly RegistryTransition[],
+): Generator<readonly [timestampMs: number, samples: readonly HostSample[]]> {
+  for (const [timestampMs, samples] of checks) yield [timestampMs, [...samples.values()]];
+  for (const [timestampMs, all] of Map.groupBy(changes, ({ atMs }) => Math.floor(atMs))) {
+    // A later change of a host replaces an earlier one.
+    const latest = new Map(all.map((change) => [change.key, change]));
+    for (const part of slicesOf([...latest.values()], samplesAtOnce / 2))
+      yield [timestampMs, part.flatMap(samplesOfChange)];
+  }
+}
+
+function samplesOfChange({ key: host, to, reason }: RegistryTransition): HostSample[] {
+  const labels = [{ name: "host", value: host }];
+  return [
+    { host, sample: { name: "mon_host_state", labels, value: hostStates.valueOf(to) } },
+    { host, sample: { name: "mon_host_state_reason", labels, value: codeOfReason(reason) } },
+  ];
+}
+
+function* slicesOf<Item>(items: readonly Item[], length: number): Generator<readonly Item[]> {
+  for (let begin = 0; begin < items.length; begin += length) yield items.slice(begin, begin + length);
 }

@@ -31,8 +31,9 @@ export function addHostMetrics(
     labelNames: ["state"],
     registers: [registry],
     collect() {
-      for (const state of hostStates.all) this.set({ state }, 0);
-      for (const { state } of watch.hosts) this.inc({ state });
+      const counts = new Map(Array.from(hostStates.all, (state) => [state, { hosts: 0 }]));
+      for (const { state } of watch.hosts) counts.get(state)!.hosts++;
+      for (const [state, { hosts }] of counts) this.set({ state }, hosts);
     },
   });
   new Gauge({

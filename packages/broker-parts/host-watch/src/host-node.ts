@@ -79,6 +79,7 @@ export class HostNode {
       source: () => source,
       logger,
       seriesMax: watchedHostsMax(),
+      isWatched: (key) => this.watch.isWatched(key),
     });
     this.watch = new HostWatch({
       nodeId,

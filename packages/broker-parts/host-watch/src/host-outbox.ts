@@ -20,8 +20,11 @@ const retryMsMax = 60_000;
 /** Maximum weight of a message, where an event counts as 1. A handover has up to 60 KB, and any other event a few hundred bytes. */
 const weightMax = 1_000;
 const handoverWeight = 20;
+/** A full outbox drops one of this many parts at once, because each search for the oldest entry of a map passes those deleted before. */
+const droppedParts = 64;
 
 interface PendingEvent {
+  readonly id: string;
   readonly event: HostEvent;
   readonly sinceMs: number;
 }
@@ -49,8 +52,16 @@ export class HostOutbox {
     const id = idOf(event);
     this.#pending.delete(id);
     const { now, eventsMax = 150_000 } = this.#deps;
-    if (this.#pending.size >= eventsMax) this.#pending.delete(this.#pending.keys().next().value!);
-    this.#pending.set(id, { event, sinceMs: now() });
+    if (this.#pending.size >= eventsMax) this.#dropOldest(Math.ceil(eventsMax / droppedParts));
+    this.#pending.set(id, { id, event, sinceMs: now() });
+  }
+
+  #dropOldest(count: number): void {
+    const size = this.#pending.size - count;
+    for (const id of this.#pending.keys()) {
+      if (this.#pending.size <= size) return;
+      this.#pending.delete(id);
+    }
   }
 
   /** Sends all pending events, with one message in flight per broker. It never rejects, and must not be called concurrently. */
@@ -77,7 +88,7 @@ export class HostOutbox {
           message.map(({ event }) => event),
         );
         for (const [at, pending] of message.entries()) {
-          const id = idOf(pending.event);
+          const { id } = pending;
           // An event that was added again meanwhile stays for the next flush.
           if (outcomes[at] !== "not owner" && this.#pending.get(id) === pending) this.#pending.delete(id);
         }

@@ -39,9 +39,13 @@ export function hostRows(
   const rows = new Map<string, HostRow>(stored.map((entry) => [entry.hostId, entry]));
   // After a full page of the store there may be more stored hosts: watched hosts beyond it belong to the next page.
   const last = stored.length === limit ? stored.at(-1)!.hostId : undefined;
+  const inRange: Host[] = [];
   for (const host of watched) {
     const { key } = host;
-    if (!key.startsWith(prefix) || key <= after || (last !== undefined && key > last)) continue;
+    if (key.startsWith(prefix) && key > after && (last === undefined || key <= last)) inRange.push(host);
+  }
+  for (const host of inRange.sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, limit + 1)) {
+    const { key } = host;
     const entry = rows.get(key) ?? { hostId: key, lastSeenMs: 0, series: 0, metadata: {} };
     rows.set(key, { ...entry, ...watchedPart(host) });
   }

@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { type Clock, monotonicNow } from "@mon/base/internal";
-import type { ClusterState } from "@mon/cluster";
+import { agreedCommandVersion, type ClusterState, safeDefaultsSince } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { HostRecord, HostsCommand } from "@mon/hostmgr/hosts";
 import {
@@ -12,6 +12,7 @@ import {
   type HostQuery,
   type HostSighting,
   outagesOf,
+  type RegistryTransition,
 } from "@mon/hostmgr/hosts";
 import {
   type FeedItem,
@@ -50,7 +51,7 @@ import { Retirements } from "./retirement/retirements.ts";
 import { RhythmFile } from "./rhythm-file.ts";
 import type { SenderLog } from "./senders/sender-log.ts";
 import { senderProgress } from "./senders/sender-progress.ts";
-import { heardHostsMax, watchedHostsMax } from "./watched-hosts-max.ts";
+import { heardHostsMax, recordsMax, watchedHostsMax } from "./watched-hosts-max.ts";
 
 /** Where the records of hosts are committed. */
 export interface HostLog {
@@ -99,6 +100,8 @@ const reportLeaseMs = 172_800_000;
 const historyLeaseMs = 86_400_000;
 const pollPeersMs = 1_000;
 const versionMax = 128;
+/** How many of the hosts that change together get a line in the log. */
+const loggedMax = 1_000;
 /** The page size for reading hosts from the store, and the delay before a retry, in milliseconds. */
 const storedPageSize = 1_000;
 const storeRetryMs = 5_000;
@@ -132,7 +135,9 @@ export class HostWatch {
   readonly #senderViewOf: SenderLog["viewOf"] = (question) => this.#listener.senders.viewOf(question);
   #silence: { readonly atMs: number; readonly found: HostSilence } | undefined;
   #clockOffsets: ReadonlyMap<string, number> = new Map();
-  #logging: Promise<void> = Promise.resolve();
+  /** Whether all members accept a limit of records in a command. */
+  #sendsRecordsMax = false;
+  readonly #hostsMax = watchedHostsMax();
   /** Resolves with whether the last command was committed. */
   #proposing: Promise<boolean> = Promise.resolve(true);
   #loading: Promise<void> = Promise.resolve();
@@ -175,6 +180,7 @@ export class HostWatch {
         propose: (command) => this.#propose(command),
         confirmer: this.#peers,
         formerRhythm: (key) => this.#rhythms?.take(key),
+        changed: (transitions) => this.#log(transitions),
         checked: (key, result) => history.checked(key, result),
         loopLagMs: () => this.#lag?.read() ?? 0,
         canHear: deps.isReady,
@@ -187,7 +193,7 @@ export class HostWatch {
         },
       },
       {
-        registry: { heartbeatMs, hostsMax: watchedHostsMax() },
+        registry: { heartbeatMs, hostsMax: this.#hostsMax },
         silence: {
           localHosts: [hostname(), nodeId],
           shortLivedMs: config.shortLivedMs,
@@ -272,17 +278,18 @@ export class HostWatch {
       const { cutOffSinceMs: unheardSinceMs } = this.#monitor;
       // Peers seem unreachable for a moment after each stall, so an isolation is reported only once they count as lost.
       const isolatedSinceMs = this.#peers?.areAllLost ? this.#monitor.isolatedSinceMs : undefined;
-      const hosts = [...this.#monitor.hosts];
       const nowMs = this.#deps.clock.now();
+      const hosts: Host[] = [];
+      for (const host of this.#monitor.hosts) if (isNoteworthy(host)) hosts.push(host);
       const mixed = hosts.filter(({ profile }) => (profile?.mixedUntilMs ?? 0) > nowMs).map(({ key }) => key);
       const suspect = hosts
         .filter((host) => host.state === "suspect" && host.maintenance === undefined && !lateSenderOf(host))
         .map(({ key }) => key)
         .sort();
       const lateSenders = lateSendersOf(hosts);
-      const unwatched = { hosts: this.#monitor.stats().unwatched, hostsMax: watchedHostsMax() };
+      const unwatched = { hosts: this.#monitor.stats().unwatched, hostsMax: this.#hostsMax };
       const found = {
-        outages: outagesOf(hosts),
+        outages: hosts.some(({ state }) => state === "down") ? outagesOf(this.#monitor.hosts) : [],
         suspect,
         lateSenders,
         unwatched,
@@ -416,7 +423,6 @@ export class HostWatch {
     } else {
       this.#polling.wake();
     }
-    this.#logging = this.#log();
     await this.#listed?.start();
     this.#owners.start();
     this.#retirements.start();
@@ -431,7 +437,6 @@ export class HostWatch {
     await this.#owners.stop();
     await this.#monitor.stop();
     await this.#rhythms?.stop();
-    await this.#logging;
     await this.#proposing;
     await this.#loading;
     this.#lag?.[Symbol.dispose]();
@@ -481,6 +486,7 @@ export class HostWatch {
   }
 
   follow(state: ClusterState): void {
+    this.#sendsRecordsMax = agreedCommandVersion(state) >= safeDefaultsSince;
     this.#reshare((peers) => peers.follow(state));
   }
 
@@ -504,7 +510,9 @@ export class HostWatch {
   async #propose(command: HostsCommand): Promise<void> {
     const { log, logger } = this.#deps;
     const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(commitMsMax)]);
-    const proposal = log.propose(command, { signal });
+    const proposal = log.propose(this.#sendsRecordsMax ? { ...command, hostsMax: recordsMax } : command, {
+      signal,
+    });
     const previous = this.#proposing;
     this.#proposing = proposal.then(
       () => true,
@@ -524,7 +532,7 @@ export class HostWatch {
   async #loadFromStore(): Promise<void> {
     const { log, store, clock, logger } = this.#deps;
     const { signal } = this.#stopped;
-    if ([...log.state.records()].length > 0) return;
+    for (const _ of log.state.records()) return;
     let after = "";
     while (!signal.aborted) {
       try {
@@ -551,8 +559,9 @@ export class HostWatch {
 
   #sight(hostId: string, shown: Shown & { readonly agentVersion?: string }): void {
     const atMs = this.#deps.clock.now();
-    const leaseMs = shown.kind === "history" ? historyLeaseMs : reportLeaseMs;
-    this.note({ source: "report", hostId, ...shown, leaseMs, atMs });
+    const { kind, origin, sender, agentVersion } = shown;
+    const leaseMs = kind === "history" ? historyLeaseMs : reportLeaseMs;
+    this.note({ source: "report", hostId, kind, origin, sender, agentVersion, leaseMs, atMs });
   }
 
   /** Old samples give labels only to a host that has no others, so that an import does not change those of a live host. */
@@ -581,17 +590,30 @@ export class HostWatch {
   }
 
   /** Stores the changes of the hosts that this broker watches, and logs hosts that go down or come back. */
-  async #log(): Promise<void> {
+  #log(transitions: readonly RegistryTransition[]): void {
     const { history, logger } = this.#deps;
-    const filter = ({ key }: { readonly key: string }): boolean => this.#monitor.isMine(key);
-    for await (const item of this.#monitor.watch({ filter })) {
-      if (item.is === "missed") continue;
-      history.changed(item.transition);
-      const { key: hostId, from, to, reason, evidence } = item.transition;
+    let hosts = 0;
+    for (const transition of transitions) {
+      const { key: hostId, from, to, reason, evidence } = transition;
+      if (to === "forgotten") continue;
+      history.changed(transition);
+      if ((to !== "down" && from !== "down") || ++hosts > loggedMax) continue;
       if (to === "down") logger.warn({ hostId, reason, evidence }, "a host is down");
-      else if (from === "down") logger.info({ hostId, state: to, reason }, "a host is no longer down");
+      else logger.info({ hostId, state: to, reason }, "a host is no longer down");
     }
+    if (hosts > loggedMax)
+      logger.warn({ hosts: hosts - loggedMax }, "further hosts are down, or no longer down");
   }
+}
+
+/** Whether a host may appear in a {@link HostSilence}. */
+function isNoteworthy({ state, profile }: Host): boolean {
+  return (
+    state === "down" ||
+    state === "suspect" ||
+    profile?.mixedUntilMs !== undefined ||
+    profile?.sender?.isLate === true
+  );
 }
 
 function sendPeriodMs(heartbeatMs: number): number {

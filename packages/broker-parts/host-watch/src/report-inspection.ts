@@ -1,4 +1,4 @@
-import type { HostKind, HostOrigin, MachineIdentity } from "@mon/hostmgr/internal";
+import { type HostKind, type HostOrigin, internLabels, type MachineIdentity } from "@mon/hostmgr/internal";
 import { hostLabelNames, isUnnamed, originOf } from "./life-sign.ts";
 import { ascii, decodeLabel, SampleCursor } from "./sample-cursor.ts";
 
@@ -81,7 +81,7 @@ export function inspect(bytes: Uint8Array): Inspection | undefined {
   );
   return {
     kind: isMachine ? "machine" : isInstance ? "instance" : "sender",
-    labels: new Map(labels.slice(0, labelsMax)),
+    labels: internLabels(labels.slice(0, labelsMax)),
   };
 }
 

@@ -9,10 +9,13 @@ import {
 } from "@mon/hostmgr/internal";
 import type { SenderLink } from "@mon/intake";
 import type { Fragment } from "@mon/store";
-import { firstSampleOf, HostRecords, isInternalHost, slotsOf } from "@mon/store/internal";
+import { firstSampleOf, isInternalHost, slotsOf } from "@mon/store/internal";
+import type { HeardHost } from "./heard-host.ts";
+import { HeardHosts } from "./heard-hosts.ts";
 import { beginsWithStaleMarker, FailedTargets, type LifeSign, lifeSignOf } from "./life-sign.ts";
-import { hostOriginOf, identitiesOf, inspect, isLocalName, signatureOf } from "./report-inspection.ts";
-import { Route, SenderLog } from "./senders/sender-log.ts";
+import { hostOriginOf, identitiesOf, inspect, signatureOf } from "./report-inspection.ts";
+import { senderLabelsOf } from "./senders/route.ts";
+import { SenderLog } from "./senders/sender-log.ts";
 
 /** What the reports of a host have shown so far. */
 export interface Shown {
@@ -28,7 +31,7 @@ export interface ReportListenerDeps {
   readonly monotonicNow: () => number;
   /** Whether other brokers watch some of the hosts, and need to know their report intervals. */
   readonly hasPeers: boolean;
-  /** Maximum number of remembered hosts. Above it, the host that was added first is evicted, but machines get another turn. */
+  /** Maximum number of remembered hosts; see {@link HeardHosts}. */
   readonly hostsMax: number;
   /** Called twice a minute for a reporting host, and when `shown` changes. `oldLabels` is set for a host with only old samples. */
   readonly seen: (hostId: string, shown: Shown, oldLabels?: ReadonlyMap<string, string>) => void;
@@ -55,48 +58,7 @@ const togetherMs = 100;
 const inspection = { periodMs: 300_000, reportsMax: 16 } as const;
 /** The corresponding limits for detecting machines that share a local name. Here every report counts, whatever its signature. */
 const identification = { periodMs: 5_000, reportsMax: 8 } as const;
-/** How many machines in a row an eviction passes over. */
-const sparedMax = 8;
 const never = Number.NEGATIVE_INFINITY;
-
-/** The state of a host that reports to this broker. Times are on the monotonic clock, except for report timestamps. */
-class HeardHost {
-  readonly hostId: string;
-  readonly hasLocalName: boolean;
-  kind: HostKind = "history";
-  origin: HostOrigin | undefined;
-  /** Whether the sender's protocol has identified the host as a process or a pod. */
-  isInstance = false;
-  heardMs: number = never;
-  seenMs: number = never;
-  /** When it was last seen with old, derived or unnamed samples. */
-  notedMs: number = never;
-  /** The host's newest timestamp, and the latest of the timestamps that arrived afterwards without exceeding it. */
-  newestTimestampMs: number = never;
-  behindTimestampMs: number = never;
-  behindMs: number = never;
-  /** The arrival and the timestamp of the last report that was both old and not the newest. */
-  oldMs: number = never;
-  oldTimestampMs: number = never;
-  failed: FailedTargets | undefined;
-  /** Set once a report has come by a call that may carry other hosts. */
-  route: Route | undefined;
-  isForwarded = false;
-  /** The start of the current period of inspections, the signatures that were inspected in it, and the last report's layout. */
-  inspectedMs: number = never;
-  signatures: number[] = [];
-  layoutSerial = 0;
-  identifiedMs: number = never;
-  identifiedReports = 0;
-  /** These two are undefined on a standalone broker, where the monitor learns the report interval itself. */
-  last: HeardReport | undefined;
-  rhythm: ReportRhythm | undefined;
-
-  constructor(hostId: string) {
-    this.hostId = hostId;
-    this.hasLocalName = isLocalName(hostId);
-  }
-}
 
 /**
  * Turns the reports that this broker receives into events for the brokers that watch the hosts. It runs on the write path, so
@@ -105,16 +67,17 @@ class HeardHost {
 export class ReportListener {
   readonly senders: SenderLog;
   readonly #deps: ReportListenerDeps;
-  readonly #hosts = new HostRecords<HeardHost>();
+  readonly #hosts: HeardHosts;
 
   constructor(deps: ReportListenerDeps) {
     this.#deps = deps;
     const { now, monotonicNow, hostsMax: sendersMax } = deps;
+    this.#hosts = new HeardHosts(deps.hostsMax);
     this.senders = new SenderLog({
       now,
       monotonicNow,
       sendersMax,
-      routeOf: (id) => this.#hosts.get(id)?.route,
+      routeOf: (id) => this.#routeOf(id),
     });
   }
 
@@ -125,24 +88,26 @@ export class ReportListener {
     const first = reports[0];
     const hasSeveralHosts = reports.some(({ hostId }) => hostId !== first?.hostId);
     const channel =
-      link && this.senders.channelOf(link, first && this.#hosts.get(first.hostId)?.route, hasSeveralHosts);
-    let mate: Route | undefined;
+      link && this.senders.channelOf(link, first && this.#routeOf(first.hostId), hasSeveralHosts);
+    let mate: HeardHost | undefined;
     for (const report of reports) {
       const { timestampMs } = report;
-      const host = this.#hostOf(report);
+      const host = this.#hostOf(report, monotonicMs);
       if (host === undefined) continue;
       if (channel !== undefined) {
-        host.route ??= new Route(host.hostId);
-        this.senders.note(channel, host.route, mate, timestampMs, atMs, monotonicMs);
-        if (host.route.isWitness) mate = host.route;
+        this.senders.note(channel, host, mate, timestampMs, atMs, monotonicMs);
+        if (host.isWitness) mate = host;
       }
       const isFresh = atMs - timestampMs <= freshMs;
-      if (monotonicMs - host.heardMs < togetherMs && !beginsWithStaleMarker(firstSampleOf(report))) {
+      const head = firstSampleOf(report);
+      if (monotonicMs - host.heardMs < togetherMs && !beginsWithStaleMarker(head)) {
         if (timestampMs > host.newestTimestampMs) host.newestTimestampMs = Math.min(timestampMs, atMs);
-        host.route?.lived();
-        if (isFresh) this.#inspect(host, report, monotonicMs);
-      } else if (isFresh || timestampMs > host.newestTimestampMs) this.#read(host, report, atMs, monotonicMs);
-      else if (monotonicMs - host.oldMs >= togetherMs) this.#readOld(host, report, atMs, monotonicMs);
+        host.aliveMs = host.dueMs;
+        if (isFresh) this.#inspect(host, report, head, monotonicMs);
+      } else if (isFresh || timestampMs > host.newestTimestampMs)
+        this.#read(host, report, head, atMs, monotonicMs);
+      else if (monotonicMs - (host.rare?.oldMs ?? never) >= togetherMs)
+        this.#readOld(host, report, head, atMs, monotonicMs);
     }
   }
 
@@ -150,62 +115,61 @@ export class ReportListener {
   receivedHistory(reports: readonly Fragment[]): void {
     const monotonicMs = this.#deps.monotonicNow();
     for (const report of reports) {
-      const host = this.#hostOf(report);
-      if (host === undefined || monotonicMs - host.notedMs < sightingEveryMs) continue;
-      const sign = signOf(report);
+      const host = this.#hostOf(report, monotonicMs);
+      if (host === undefined || isNoted(host, monotonicMs)) continue;
+      const sign = signOf(report, firstSampleOf(report));
       if (sign !== "alive" && sign !== "derived" && sign !== "unnamed") continue;
-      host.notedMs = monotonicMs;
+      host.ensureRare().notedMs = monotonicMs;
       if (sign !== "unnamed") this.#seeHistory(host, report);
     }
   }
 
   /** Records that a host id belongs to a process or a pod. Call this before its reports are submitted. */
   sawInstance(hostId: string): void {
-    (this.#hosts.get(hostId) ?? this.#add(hostId)).isInstance = true;
+    (this.#hosts.get(hostId) ?? this.#hosts.add(hostId, this.#deps.monotonicNow())).isInstance = true;
   }
 
   /** Emits the last report of each host again, because the hosts may have new owners. O(hosts). */
   repeat(): void {
-    const oldestMs = this.#deps.now() - repeatedMs;
-    for (const { hostId, last } of this.#hosts.all)
-      if (last !== undefined && last.atMs > oldestMs) this.#deps.heard(hostId, last);
+    const monotonicMs = this.#deps.monotonicNow();
+    const offsetMs = this.#deps.now() - monotonicMs;
+    for (const { hostId, rhythm } of this.#hosts.all())
+      if (rhythm !== undefined && rhythm.lastMs > monotonicMs - repeatedMs)
+        this.#deps.heard(hostId, reportOf(rhythm, Math.round(rhythm.lastMs + offsetMs), rhythm.lastDelayMs));
   }
 
-  #hostOf({ hostId, hostHash }: Fragment): HeardHost | undefined {
-    return this.#hosts.get(hostId, hostHash) ?? (isInternalHost(hostId) ? undefined : this.#add(hostId));
+  #hostOf({ hostId }: Fragment, monotonicMs: number): HeardHost | undefined {
+    return (
+      this.#hosts.get(hostId) ?? (isInternalHost(hostId) ? undefined : this.#hosts.add(hostId, monotonicMs))
+    );
   }
 
-  #add(hostId: string): HeardHost {
-    const host = new HeardHost(hostId);
-    if (this.#hosts.size >= this.#deps.hostsMax) {
-      // Otherwise a stream of functions would displace what is known of machines and their senders.
-      for (let i = 0; i < sparedMax && this.#hosts.first!.kind === "machine"; i++)
-        this.#hosts.set(this.#hosts.first!);
-      this.#hosts.delete(this.#hosts.first!.hostId);
-    }
-    this.#hosts.set(host);
-    return host;
+  #routeOf(hostId: string): HeardHost | undefined {
+    const host = this.#hosts.get(hostId);
+    return host?.channel === undefined ? undefined : host;
   }
 
-  #read(host: HeardHost, report: Fragment, atMs: number, monotonicMs: number): void {
-    const { hostId, timestampMs } = report;
+  /** @param head - bytes that begin with the report's first sample */
+  #read(host: HeardHost, report: Fragment, head: Uint8Array, atMs: number, monotonicMs: number): void {
+    const { hostId } = host;
+    const { timestampMs } = report;
     const delayMs = atMs - timestampMs;
     const isFresh = delayMs <= freshMs;
-    const sign = isFresh ? followTargets(host, report) : signOf(report);
-    if (host.route !== undefined) {
-      host.route.isWitness ||= !host.hasLocalName && (sign === "alive" || sign === "failed");
-      if (sign === "alive") host.route.lived();
+    const sign = isFresh ? followTargets(host, report, head) : signOf(report, head);
+    if (host.channel !== undefined) {
+      host.isWitness ||= !host.hasLocalName && (sign === "alive" || sign === "failed");
+      if (sign === "alive") host.aliveMs = host.dueMs;
     }
     if (sign === "end") this.#deps.heard(hostId, { atMs, delayMs, isLast: true });
     else if (sign === "alive" && isFresh) {
-      this.#inspect(host, report, monotonicMs);
+      this.#inspect(host, report, head, monotonicMs);
       if (
         monotonicMs - host.seenMs >= sightingEveryMs ||
         (!host.isForwarded && this.#senderOf(host) !== undefined)
       )
         this.#see(host, "sender", monotonicMs);
-    } else if (sign !== "failed" && sign !== "none" && monotonicMs - host.notedMs >= sightingEveryMs) {
-      host.notedMs = monotonicMs;
+    } else if (sign !== "failed" && sign !== "none" && !isNoted(host, monotonicMs)) {
+      host.ensureRare().notedMs = monotonicMs;
       if (sign === "unnamed") this.#deps.unnamed(hostId);
       else this.#seeHistory(host, report);
     }
@@ -218,15 +182,16 @@ export class ReportListener {
    * Passes on an old report that precedes the newest one, so that the owner can tell whether the host's clock was set back. It has its
    * own rate limit, because a backfill must not displace the host's current reports.
    */
-  #readOld(host: HeardHost, report: Fragment, atMs: number, monotonicMs: number): void {
+  #readOld(host: HeardHost, report: Fragment, head: Uint8Array, atMs: number, monotonicMs: number): void {
     const { hostId, timestampMs } = report;
-    if (timestampMs === host.oldTimestampMs || timestampMs === host.newestTimestampMs) return;
-    if (signOf(report) !== "alive") return;
-    host.oldMs = monotonicMs;
-    host.oldTimestampMs = timestampMs;
+    if (timestampMs === host.rare?.oldTimestampMs || timestampMs === host.newestTimestampMs) return;
+    if (signOf(report, head) !== "alive") return;
+    const rare = host.ensureRare();
+    rare.oldMs = monotonicMs;
+    rare.oldTimestampMs = timestampMs;
     this.#deps.heard(hostId, { atMs, delayMs: atMs - timestampMs });
-    if (monotonicMs - host.notedMs < sightingEveryMs) return;
-    host.notedMs = monotonicMs;
+    if (isNoted(host, monotonicMs)) return;
+    host.ensureRare().notedMs = monotonicMs;
     this.#seeHistory(host, report);
   }
 
@@ -243,52 +208,39 @@ export class ReportListener {
     host.seenMs = monotonicMs;
     const sender = this.#senderOf(host);
     host.isForwarded = sender !== undefined;
-    this.#deps.seen(host.hostId, {
-      kind: host.kind,
-      origin: host.origin,
-      ...(sender !== undefined && { sender }),
-    });
+    this.#deps.seen(host.hostId, { kind: host.kind, origin: host.origin, sender });
   }
 
-  #senderOf({ route }: HeardHost): string | undefined {
-    return route && this.senders.senderOf(route);
+  #senderOf(host: HeardHost): string | undefined {
+    return host.channel && this.senders.senderOf(host);
   }
 
   /** Reads all series of a fresh report, unless one like it was read recently. */
-  #inspect(host: HeardHost, report: Fragment, monotonicMs: number): void {
-    this.#inspectSeries(host, report, monotonicMs);
+  #inspect(host: HeardHost, report: Fragment, head: Uint8Array, monotonicMs: number): void {
+    this.#inspectSeries(host, report, head, monotonicMs);
     if (host.hasLocalName) this.#identify(host, report, monotonicMs);
   }
 
-  #inspectSeries(host: HeardHost, report: Fragment, monotonicMs: number): void {
-    const { hostId, layout } = report;
-    if (monotonicMs - host.inspectedMs >= inspection.periodMs) {
-      host.inspectedMs = monotonicMs;
-      host.signatures = [];
-    } else if (layout?.serial === host.layoutSerial || host.signatures.length >= inspection.reportsMax)
-      return;
-    host.layoutSerial = layout?.serial ?? 0;
-    const signature = signatureOf(firstSampleOf(report));
-    if (host.signatures.includes(signature)) return;
-    // `push` would reserve 17 elements, and most hosts have one signature.
-    host.signatures = host.signatures.concat(signature);
+  #inspectSeries(host: HeardHost, report: Fragment, head: Uint8Array, monotonicMs: number): void {
+    if (!takeInspection(host, report, head, monotonicMs)) return;
     const { bytes } = report;
     const found = inspect(bytes);
-    if (found !== undefined) host.route?.sawLabels(found.labels);
+    if (found !== undefined && host.channel !== undefined) host.labels = senderLabelsOf(found.labels);
     const { kind, origin } = host;
     if (origin !== "own") host.origin = hostOriginOf(bytes) ?? origin;
     if (strongerKind(kind, found?.kind ?? kind) !== kind || host.origin !== origin)
       this.#see(host, found?.kind ?? "sender", monotonicMs);
-    if (found !== undefined) this.#deps.sawLabels(hostId, found.labels);
+    if (found !== undefined) this.#deps.sawLabels(host.hostId, found.labels);
   }
 
   #identify(host: HeardHost, report: Fragment, monotonicMs: number): void {
-    if (monotonicMs - host.identifiedMs >= identification.periodMs) {
-      host.identifiedMs = monotonicMs;
-      host.identifiedReports = 0;
+    const rare = host.ensureRare();
+    if (monotonicMs - rare.identifiedMs >= identification.periodMs) {
+      rare.identifiedMs = monotonicMs;
+      rare.identifiedReports = 0;
     }
-    if (host.identifiedReports >= identification.reportsMax) return;
-    host.identifiedReports++;
+    if (rare.identifiedReports >= identification.reportsMax) return;
+    rare.identifiedReports++;
     for (const identity of identitiesOf(report.bytes, report.timestampMs))
       this.#deps.sawIdentity(report.hostId, identity);
   }
@@ -303,28 +255,63 @@ export class ReportListener {
     }
     if (host.rhythm === undefined) host.rhythm = new ReportRhythm(monotonicMs, delayMs);
     else host.rhythm.heard(monotonicMs, delayMs);
-    const { intervalMs, ageMs } = host.rhythm;
-    host.last = { atMs, delayMs, known: intervalMs === undefined ? undefined : { intervalMs, ageMs } };
-    heard(hostId, host.last);
+    heard(hostId, reportOf(host.rhythm, atMs, delayMs));
   }
 }
 
+function reportOf({ intervalMs, ageMs }: ReportRhythm, atMs: number, delayMs: number): HeardReport {
+  return { atMs, delayMs, known: intervalMs === undefined ? undefined : { intervalMs, ageMs } };
+}
+
+/** Whether a host was recently seen with old, derived or unnamed samples. */
+function isNoted({ rare }: HeardHost, monotonicMs: number): boolean {
+  return rare !== undefined && monotonicMs - rare.notedMs < sightingEveryMs;
+}
+
+/** Returns whether a report is due for an inspection, and then notes its signature. */
+function takeInspection(
+  host: HeardHost,
+  { layout }: Fragment,
+  head: Uint8Array,
+  monotonicMs: number,
+): boolean {
+  const isNewPeriod = monotonicMs - host.inspectedMs >= inspection.periodMs;
+  const further = host.rare?.signatures;
+  if (
+    !isNewPeriod &&
+    (layout?.serial === host.layoutSerial || 1 + (further?.length ?? 0) >= inspection.reportsMax)
+  )
+    return false;
+  host.layoutSerial = layout?.serial ?? 0;
+  const signature = signatureOf(head);
+  if (isNewPeriod) {
+    host.inspectedMs = monotonicMs;
+    host.signature = signature;
+    if (host.rare !== undefined) host.rare.signatures = [];
+    return true;
+  }
+  if (signature === host.signature || further?.includes(signature) === true) return false;
+  // `push` would reserve 17 elements.
+  host.ensureRare().signatures = (further ?? []).concat(signature);
+  return true;
+}
+
 /** Returns the life sign of a report. The first sample nearly always decides, and the bytes of the others are then not built. */
-function signOf(report: Fragment, failed?: FailedTargets): LifeSign {
-  const sign = lifeSignOf(firstSampleOf(report), failed);
+function signOf(report: Fragment, head: Uint8Array, failed?: FailedTargets): LifeSign {
+  const sign = lifeSignOf(head, failed);
   const isDecided = sign === "alive" || sign === "unnamed" || slotsOf(report) === undefined;
   return isDecided ? sign : lifeSignOf(report.bytes, failed);
 }
 
 /** Returns the life sign of a fresh report, and tracks the host's failed targets. */
-function followTargets(host: HeardHost, report: Fragment): LifeSign {
-  host.failed?.follow(report.bytes);
-  const sign = signOf(report, host.failed);
-  if (host.failed === undefined && (sign === "failed" || sign === "end")) {
-    host.failed = new FailedTargets();
-    host.failed.follow(report.bytes);
-  }
-  if (host.failed?.isEmpty === true) host.failed = undefined;
+function followTargets(host: HeardHost, report: Fragment, head: Uint8Array): LifeSign {
+  const known = host.rare?.failed;
+  known?.follow(report.bytes);
+  const sign = signOf(report, head, known);
+  if (known === undefined && sign !== "failed" && sign !== "end") return sign;
+  const failed = known ?? new FailedTargets();
+  if (known === undefined) failed.follow(report.bytes);
+  host.ensureRare().failed = failed.isEmpty ? undefined : failed;
   return sign;
 }
 
@@ -336,15 +323,16 @@ function followTargets(host: HeardHost, report: Fragment): LifeSign {
  */
 function advance(host: HeardHost, timestampMs: number, atMs: number, monotonicMs: number): boolean {
   if (timestampMs <= host.newestTimestampMs) {
-    if (timestampMs <= host.behindTimestampMs) return false;
-    if (host.behindTimestampMs === never || monotonicMs - host.behindMs < togetherMs) {
-      host.behindTimestampMs = timestampMs;
-      host.behindMs = monotonicMs;
+    const rare = host.ensureRare();
+    if (timestampMs <= rare.behindTimestampMs) return false;
+    if (rare.behindTimestampMs === never || monotonicMs - rare.behindMs < togetherMs) {
+      rare.behindTimestampMs = timestampMs;
+      rare.behindMs = monotonicMs;
       return false;
     }
   }
   // A timestamp from the future must not hide the reports that follow it.
   host.newestTimestampMs = Math.min(timestampMs, atMs);
-  host.behindTimestampMs = never;
+  if (host.rare !== undefined) host.rare.behindTimestampMs = never;
   return true;
 }

@@ -34,13 +34,14 @@ it.each([
       source: () => source,
       logger: createLogger("test", "fatal"),
       seriesMax,
+      isWatched: () => true,
     });
     const hosts = 12_000;
     for (let i = 0; i < hosts; i++) {
       const atMs = t0 + Math.floor((i * durationMs) / hosts);
       const change = { key: `pod-${i}`, reason: "it reports", evidence: "", seq: i, isInMaintenance: false };
-      writer.changed({ ...change, from: undefined, to: "registered", atMs });
-      writer.changed({ ...change, from: "registered", to: "healthy", atMs: atMs + 2_000 });
+      writer.changed({ ...change, from: "healthy", to: "suspect", atMs });
+      writer.changed({ ...change, from: "suspect", to: "healthy", atMs: atMs + 2_000 });
       if ((i + 1) % hostsAtOnce === 0) await writer.flush();
     }
 
@@ -52,7 +53,7 @@ it.each([
     const reader = new HostHistoryReader({ source, brokers: () => ["b1"], now: () => t0 + 2 * dayMs });
     for (const key of ["pod-0", "pod-6000", `pod-${hosts - 1}`]) {
       const transitions = await reader.transitionsOf({ key, transitions: [] });
-      expect(transitions.map(({ to }) => to)).toEqual(["registered", "healthy"]);
+      expect(transitions.map(({ to }) => to)).toEqual(["suspect", "healthy"]);
     }
   },
 );
@@ -72,6 +73,7 @@ it("keeps both changes of a host in one second, with a flush between them", asyn
     intake,
     source: () => source,
     logger: createLogger("test", "fatal"),
+    isWatched: () => true,
   });
   const change = { key: "web-1", reason: "its reports come", evidence: "", seq: 1, isInMaintenance: false };
   writer.changed({ ...change, from: "healthy", to: "suspect", atMs: t0 + 100 });
@@ -82,4 +84,36 @@ it("keeps both changes of a host in one second, with a flush between them", asyn
   const reader = new HostHistoryReader({ source, brokers: () => ["b1"], now: () => t0 + dayMs });
   const transitions = await reader.transitionsOf({ key: "web-1", transitions: [] });
   expect(transitions.map(({ to }) => to)).toEqual(["suspect", "healthy"]);
+});
+
+it("stores the arrival of 5,000 hosts in ten minutes, and every failure", async () => {
+  const states = new Map<string, unknown[]>();
+  const submit = async (reports: readonly PlainReport[]) => {
+    for (const { name, labels, value } of reports.flatMap(({ samples }) => samples)) {
+      const host = JSON.stringify(labels);
+      if (name === "mon_host_state") states.set(host, [...(states.get(host) ?? []), value]);
+    }
+    return { refusals: [], rejections: [] };
+  };
+  await using store = new MemoryStore();
+  await store.open();
+  const writer = new HostHistoryWriter({
+    nodeId: "b1",
+    intake: () => ({ native: { submit } }) as unknown as Intake,
+    source: () => new StoreSource(store),
+    logger: createLogger("test", "fatal"),
+    isWatched: () => true,
+  });
+  const change = { reason: "", evidence: "", seq: 1, isInMaintenance: false };
+  const path = [undefined, "registered", "healthy", "down"] as const;
+  for (const step of [1, 2, 3] as const)
+    for (let i = 0; i < 30_000; i++)
+      writer.changed({ ...change, key: `${i}`, from: path[step - 1], to: path[step], atMs: t0 + step });
+  writer.changed({ ...change, key: "later", from: undefined, to: "registered", atMs: t0 + dayMs });
+  await writer.flush();
+  expect(
+    ["4999", "5000", "29999", "later"].map((key) =>
+      states.get(JSON.stringify([{ name: "host", value: key }])),
+    ),
+  ).toEqual([[3, 4, 7], [7], [7], [3]]);
 });

@@ -7,7 +7,7 @@ import { writeDurably } from "@mon/runtime";
 import type { OpenPart, SharedLog } from "./part.ts";
 import { emptyState, type PartOf, readPartFile, setAside } from "./part-file.ts";
 
-/** A journal is rewritten after this many appended characters. */
+/** A journal is rewritten after this many appended characters, or as many as its last rewrite had. */
 const appendedMax = 4_194_304;
 /** How many commands of one part may wait for the disk. */
 const pendingMax = 10_000;
@@ -54,6 +54,7 @@ export class LocalPart<State, Command, Change = never> implements OpenPart<State
     | undefined;
   /** It is infinite at first and after a failure, when the directory may be missing or a journal may end with half a line. */
   #appended = Infinity;
+  #rewritten = 0;
 
   constructor(part: PartOf<State, Command, Change>, path: string | undefined) {
     this.#part = part;
@@ -130,7 +131,10 @@ export class LocalPart<State, Command, Change = never> implements OpenPart<State
   async #appendBatch(): Promise<void> {
     const { commands, lines } = this.#batch!;
     this.#batch = undefined;
-    await this.#write(this.#appended > appendedMax ? this.#state : undefined, lines.join(""));
+    await this.#write(
+      this.#appended > Math.max(appendedMax, this.#rewritten) ? this.#state : undefined,
+      lines.join(""),
+    );
     for (const command of commands) this.#applied(this.#part.apply(this.#state, command), command);
   }
 
@@ -141,7 +145,7 @@ export class LocalPart<State, Command, Change = never> implements OpenPart<State
     try {
       if (this.#appended === Infinity) makeDirectory(dirname(path));
       if (state === undefined) await appendFile(path, lines, { flush: true });
-      else await replaceFile(path, followedBy(this.#part.file.encode(state), lines));
+      else await replaceFile(path, this.#piecesOf(state, lines));
       this.#appended = state === undefined ? this.#appended + lines.length : 0;
     } catch (error) {
       this.#appended = Infinity;
@@ -149,13 +153,17 @@ export class LocalPart<State, Command, Change = never> implements OpenPart<State
     }
   }
 
+  *#piecesOf(state: State, lines: string): Generator<string> {
+    this.#rewritten = 0;
+    for (const piece of this.#part.file.encode(state)) {
+      this.#rewritten += piece.length;
+      yield piece;
+    }
+    yield lines;
+  }
+
   #applied(state: State, command: Command): void {
     this.#state = state;
     for (const listener of this.#listeners) listener(this.#part.changeOf?.(command));
   }
-}
-
-function* followedBy(pieces: Iterable<string>, last: string): Generator<string> {
-  yield* pieces;
-  yield last;
 }

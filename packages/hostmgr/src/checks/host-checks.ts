@@ -20,6 +20,7 @@ export class HostChecks {
 
   /** Replaces the checks of a host. @returns whether they have changed */
   set(hostKey: string, specs: readonly CheckSpec[]): boolean {
+    if (specs.length === 0) return this.delete(hostKey);
     const json = JSON.stringify(specs, (name, value) => (name === "bodyMatch" ? value.pattern() : value));
     if (this.#specs.get(hostKey) === json) return false;
     this.#scheduler.set(
@@ -30,9 +31,11 @@ export class HostChecks {
     return true;
   }
 
-  delete(hostKey: string): void {
+  /** @returns whether the host had checks */
+  delete(hostKey: string): boolean {
+    if (!this.#specs.delete(hostKey)) return false;
     this.#scheduler.set(hostKey, []);
-    this.#specs.delete(hostKey);
+    return true;
   }
 
   /** Runs a check now, within its timeout, and does not record the result. */

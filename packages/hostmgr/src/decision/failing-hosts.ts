@@ -61,9 +61,7 @@ export class FailingHosts {
   readonly #deps: FailingHostsDeps;
   readonly #alarmHostsMin: number;
   readonly #failures = new Map<string, HostFailure>();
-  readonly #all = new CensusKeys();
-  /** Only the hosts that report directly. */
-  readonly #direct = new CensusKeys();
+  readonly #census = new CensusKeys();
   /** The hosts that have recently become overdue, and whose silence is explained for now. */
   readonly #exempt = new Set<string>();
   /** The doubt about the host that has been suspect for longest. */
@@ -75,9 +73,9 @@ export class FailingHosts {
   }
 
   get alarm(): GuardAlarm | undefined {
-    const failing = this.#direct.overdue.size;
+    const { overdue: failing, standing } = this.#census.direct;
     if (this.#doubt === undefined || failing < this.#alarmHostsMin) return undefined;
-    return { sinceMs: this.#doubt.sinceMs, failing, of: this.#direct.standing.size };
+    return { sinceMs: this.#doubt.sinceMs, failing, of: standing };
   }
 
   get doubt(): Doubt | undefined {
@@ -89,7 +87,7 @@ export class FailingHosts {
 
   /** Whether a remote host is late or failing, and not down yet. */
   isOverdue(key: string): boolean {
-    return this.#all.overdue.has(key);
+    return this.#census.isOverdue(key);
   }
 
   /**
@@ -100,11 +98,12 @@ export class FailingHosts {
    * @returns the hosts that the caller must mark as down
    */
   decide(keys: Iterable<string>, nowMs: number, isForced: boolean): ReadonlySet<string> {
-    for (const key of [...this.#exempt, ...keys]) this.#inspect(key, nowMs);
+    for (const key of [...this.#exempt]) this.#inspect(key, nowMs);
+    for (const key of keys) this.#inspect(key, nowMs);
     const { condition } = this.#deps;
     const view = condition.assess(
-      this.#all.census(this.#failures),
-      this.#direct.census(this.#failures),
+      this.#census.of(this.#failures, false),
+      this.#census.of(this.#failures, true),
       isForced,
     );
     const down = new Set<string>();
@@ -122,8 +121,7 @@ export class FailingHosts {
   forget(key: string): void {
     this.#exempt.delete(key);
     this.#failures.delete(key);
-    this.#all.set(key, false, false);
-    this.#direct.set(key, false, false);
+    this.#census.delete(key);
   }
 
   #opinionOn(key: string, { needsOpinion }: HostFailure): PeerOpinion {
@@ -150,8 +148,7 @@ export class FailingHosts {
     include(this.#exempt, key, isExempt && overdueMsOf(host, nowMs) < closelyWatchedMs);
     if (isExempt) {
       this.#failures.delete(key);
-      this.#all.overdue.delete(key);
-      this.#direct.overdue.delete(key);
+      this.#census.excuse(key);
       return;
     }
     const failure = verdict.state === "down" ? this.#failureOf(host, verdict.reason) : undefined;
@@ -159,8 +156,8 @@ export class FailingHosts {
     else this.#failures.set(key, failure);
     const isCounted = wasUp(host) && !condition.isLocal(key) && failure?.kind !== "answered";
     const isOverdue = failure !== undefined || verdict.state === "suspect" || hasUnansweredCheck(host);
-    this.#all.set(key, isCounted, isOverdue);
-    this.#direct.set(key, isCounted && !isForwarded(host), isOverdue);
+    if (isCounted) this.#census.set(key, !isForwarded(host), isOverdue);
+    else this.#census.delete(key);
   }
 
   /** Missing reports are no evidence about a host while nothing scrapes it. */
@@ -177,7 +174,8 @@ export class FailingHosts {
     const { key, state, checks, reporting } = host;
     // The replicated record has this time, so neither a restart nor a new owner extends the deadline.
     const sinceMs = state === "suspect" ? clock.toMonotonic(host.sinceMs) : clock.monotonicNow();
-    const failure = { sinceMs, isLocal: condition.isLocal(key), needsOpinion: false };
+    const isLocal = condition.isLocal(key);
+    const failure = { sinceMs, isLocal, needsOpinion: false };
     const failed = [...checks.values()].flatMap(({ status, last }) =>
       status === "critical" && last?.status === "critical" ? [last] : [],
     );
@@ -187,7 +185,8 @@ export class FailingHosts {
       const intervalMs = reportMs ?? host.formerHeartbeatMs ?? registry.verdictOptions.heartbeatMs;
       // A check that fails is evidence from outside the sender.
       const sender = failed.length === 0 ? this.#deps.senderStateOf(key) : undefined;
-      return { ...failure, kind: "silent", intervalMs, hasSenderPassed: sender && sender === "passed" };
+      const hasSenderPassed = sender && sender === "passed";
+      return { sinceMs, isLocal, needsOpinion: false, kind: "silent", intervalMs, hasSenderPassed };
     }
     const spec = checksOf(host).find(({ checkId }) => checkId === failed[0]?.checkId);
     if (spec === undefined) return { ...failure, kind: "unverified", intervalMs: 0 };
@@ -199,21 +198,54 @@ export class FailingHosts {
 
 /** The hosts that a census counts, and those among them that are late or failing. */
 class CensusKeys {
-  readonly standing = new Set<string>();
-  readonly overdue = new Set<string>();
+  readonly #all = { standing: 0, overdue: 0 };
+  /** Only the hosts that report directly. */
+  readonly direct = { standing: 0, overdue: 0 };
+  /** For each counted host, whether it reports directly. */
+  readonly #standing = new Map<string, boolean>();
+  readonly #overdue = new Set<string>();
 
-  set(key: string, isCounted: boolean, isOverdue: boolean): void {
-    include(this.standing, key, isCounted);
-    include(this.overdue, key, isCounted && isOverdue);
+  isOverdue(key: string): boolean {
+    return this.#overdue.size > 0 && this.#overdue.has(key);
   }
 
-  census(failures: ReadonlyMap<string, Failure>): Census {
-    const { standing, overdue } = this;
-    return { standing: standing.size, overdue: overdue.size, failures: this.#counted(failures) };
+  set(key: string, isDirect: boolean, isOverdue: boolean): void {
+    this.#count(key, -1);
+    this.#standing.set(key, isDirect);
+    include(this.#overdue, key, isOverdue);
+    this.#count(key, 1);
   }
 
-  *#counted(failures: ReadonlyMap<string, Failure>): Generator<Failure> {
-    for (const [key, failure] of failures) if (this.overdue.has(key)) yield failure;
+  /** Stops counting a host as overdue. */
+  excuse(key: string): void {
+    if (this.isOverdue(key)) this.set(key, this.#standing.get(key)!, false);
+  }
+
+  delete(key: string): void {
+    if (!this.#count(key, -1)) return;
+    this.#standing.delete(key);
+    this.#overdue.delete(key);
+  }
+
+  of(failures: ReadonlyMap<string, Failure>, isDirect: boolean): Census {
+    return { ...(isDirect ? this.direct : this.#all), failures: this.#counted(failures, isDirect) };
+  }
+
+  /** @returns whether the host is counted */
+  #count(key: string, by: 1 | -1): boolean {
+    const isDirect = this.#standing.get(key);
+    if (isDirect === undefined) return false;
+    const overdue = this.isOverdue(key) ? by : 0;
+    for (const counts of isDirect ? [this.#all, this.direct] : [this.#all]) {
+      counts.standing += by;
+      counts.overdue += overdue;
+    }
+    return true;
+  }
+
+  *#counted(failures: ReadonlyMap<string, Failure>, isDirect: boolean): Generator<Failure> {
+    for (const [key, failure] of failures)
+      if (this.#overdue.has(key) && (!isDirect || this.#standing.get(key))) yield failure;
   }
 }
 

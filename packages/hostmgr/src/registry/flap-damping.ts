@@ -19,11 +19,11 @@ const defaultFlapDampingOptions: FlapDampingOptions = Object.freeze({
 
 /** Penalties below this are deleted. */
 const negligible = 0.1;
+const pruneEveryMs = 60_000;
 
 interface Penalty {
   value: number;
   atMs: number;
-  isFlapping: boolean;
 }
 
 /**
@@ -36,6 +36,8 @@ interface Penalty {
 export class FlapDamping {
   readonly #options: FlapDampingOptions;
   readonly #penalties = new Map<string, Penalty>();
+  readonly #flapping = new Set<string>();
+  #prunedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: Partial<FlapDampingOptions> = {}) {
     this.#options = { ...defaultFlapDampingOptions, ...options };
@@ -46,38 +48,37 @@ export class FlapDamping {
     const { flappingFrom, penaltyMax } = this.#options;
     const before = this.#penalties.get(key);
     const value = Math.min(penaltyMax, (before === undefined ? 0 : this.#decayed(before, nowMs)) + 1);
-    const wasFlapping = before?.isFlapping === true;
+    const wasFlapping = this.#flapping.has(key);
     const isFlapping = wasFlapping || value >= flappingFrom;
-    this.#penalties.set(key, { value, atMs: nowMs, isFlapping });
+    this.#penalties.set(key, { value, atMs: nowMs });
+    if (isFlapping) this.#flapping.add(key);
     return isFlapping && !wasFlapping;
   }
 
   isFlapping(key: string): boolean {
-    return this.#penalties.get(key)?.isFlapping === true;
+    return this.#flapping.has(key);
   }
 
-  /** How many hosts are flapping. O(hosts with a penalty). */
+  /** How many hosts are flapping. */
   get flapping(): number {
-    let count = 0;
-    for (const { isFlapping } of this.#penalties.values()) if (isFlapping) count++;
-    return count;
+    return this.#flapping.size;
   }
 
   forget(key: string): void {
     this.#penalties.delete(key);
+    this.#flapping.delete(key);
   }
 
-  /** Applies the decay. O(hosts with a penalty). @returns the hosts that stopped flapping */
+  /** Applies the decay. O(flapping hosts), and once a minute O(hosts with a penalty). @returns the hosts that stopped flapping */
   calm(nowMs: number): string[] {
     const calmed: string[] = [];
-    for (const [key, penalty] of this.#penalties) {
-      const value = this.#decayed(penalty, nowMs);
-      if (penalty.isFlapping && value < this.#options.calmBelow) {
-        penalty.isFlapping = false;
-        calmed.push(key);
-      }
-      if (value < negligible) this.#penalties.delete(key);
-    }
+    for (const key of this.#flapping)
+      if (this.#decayed(this.#penalties.get(key)!, nowMs) < this.#options.calmBelow) calmed.push(key);
+    for (const key of calmed) this.#flapping.delete(key);
+    if (nowMs - this.#prunedMs < pruneEveryMs) return calmed;
+    this.#prunedMs = nowMs;
+    for (const [key, penalty] of this.#penalties)
+      if (this.#decayed(penalty, nowMs) < negligible) this.forget(key);
     return calmed;
   }
 

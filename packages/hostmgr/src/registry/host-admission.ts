@@ -82,11 +82,16 @@ export class HostAdmission {
   #spare(rank: Rank): Host[] {
     const { clock, registry } = this.#deps;
     const beforeMs = clock.now() - silentMs;
+    const count = Math.ceil(registry.size / evictedParts);
     const lastMs = ({ lastReportMs }: Host): number => lastReportMs ?? beforeMs;
-    return [...registry.hosts]
-      .filter((host) => rankOfKnown(host) < (lastMs(host) < beforeMs ? Rank.machine : rank))
-      .sort((a, b) => rankOfKnown(a) - rankOfKnown(b) || lastMs(a) - lastMs(b))
-      .slice(0, Math.ceil(registry.size / evictedParts));
+    const byRank: [transient: Host[], candidates: Host[]] = [[], []];
+    for (const host of registry.hosts) {
+      const own = rankOfKnown(host);
+      if (own !== Rank.machine && (own < rank || lastMs(host) < beforeMs)) byRank[own].push(host);
+    }
+    return byRank
+      .flatMap((hosts) => hosts.sort((a, b) => lastMs(a) - lastMs(b)).slice(0, count))
+      .slice(0, count);
   }
 }
 

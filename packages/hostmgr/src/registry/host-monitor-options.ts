@@ -9,7 +9,7 @@ import type { FormerRhythm, SilenceOptions } from "../silence/report-deadlines.t
 import type { SenderProgress, SenderQuestion } from "../silence/sender-waits.ts";
 import type { Host } from "./host.ts";
 import type { HostRecord } from "./host-record.ts";
-import type { HostRegistryOptions } from "./host-registry.ts";
+import type { HostRegistryOptions, RegistryTransition } from "./host-registry.ts";
 import type { OwnerOf } from "./host-share.ts";
 import type { HostWriterOptions } from "./host-writer.ts";
 import type { HostsCommand } from "./hosts-command.ts";
@@ -51,6 +51,8 @@ export interface HostMonitorDeps {
   readonly mayRetire?: ((host: Host) => boolean) | undefined;
   /** Returns a host's reporting pattern as saved before this broker restarted; see {@link HostMonitor.rhythms}. */
   readonly formerRhythm?: ((key: string) => FormerRhythm | undefined) | undefined;
+  /** Called with the transitions of the hosts that this broker watches. Unlike a subscriber, it misses none. Must not throw. */
+  readonly changed?: ((transitions: readonly RegistryTransition[]) => void) | undefined;
   /** Called with each result of a check. Must not throw. */
   readonly checked?: ((key: string, result: CheckResult) => void) | undefined;
   /** Sends a host's state to the broker that watches it from now on. Must not throw. */

@@ -7,11 +7,18 @@ import { BrokerCondition } from "../decision/broker-condition.ts";
 import { type Doubt, FailingHosts, type GuardAlarm } from "../decision/failing-hosts.ts";
 import type { HeardReport, KeptRhythm } from "../silence/report-deadlines.ts";
 import { defaultSilenceOptions } from "../silence/report-deadlines.ts";
-import { type Host, type HostSighting, type HostSource, isHealth, type Maintenance } from "./host.ts";
+import {
+  type Host,
+  type HostProfile,
+  type HostSighting,
+  type HostSource,
+  isHealth,
+  type Maintenance,
+} from "./host.ts";
 import { HostAdmission } from "./host-admission.ts";
 import type { HostMonitorDeps, HostMonitorOptions } from "./host-monitor-options.ts";
 import { type HostPage, type HostQuery, pageOf } from "./host-page.ts";
-import { isHistoryOnly, profileAfter, withOrigin, withSender } from "./host-profile.ts";
+import { isHistoryOnly, profileAfter } from "./host-profile.ts";
 import { HostRegistry, type RegistryTransition } from "./host-registry.ts";
 import { HostShare, type OwnerOf } from "./host-share.ts";
 import { HostWriter, type HostWriterStats } from "./host-writer.ts";
@@ -90,7 +97,9 @@ export class HostMonitor {
     const { self, ownerOf, confirmer, agreed, propose, checksOf, formerRhythm } = deps;
     const silence = { ...defaultSilenceOptions, ...options.silence };
     const clock = new MonitorClock(deps.clock);
-    const registry = new HostRegistry(options.registry);
+    const registry = new HostRegistry(options.registry, (key) => {
+      if (this.isMine(key)) this.#updated.add(key);
+    });
     const condition = new BrokerCondition(clock.monotonicNow(), silence.scanMs, silence);
     const opinions = confirmer && new SecondOpinions(confirmer, () => clock.monotonicNow(), options.opinions);
     this.#deps = deps;
@@ -202,7 +211,7 @@ export class HostMonitor {
    * @returns the host; the id of the broker that watches it instead; or undefined when there are too many hosts
    */
   see(sighting: HostSighting): Host | string | undefined {
-    const { address, kind, origin, atMs } = sighting;
+    const { address, kind } = sighting;
     const key = this.keyOf(sighting);
     const owner = this.#share.ownerOf(key);
     if (owner !== this.#deps.self && owner !== undefined) return owner;
@@ -213,19 +222,16 @@ export class HostMonitor {
     if (kind === "history" && known !== undefined && !isHistoryOnly(known) && !isBehind) return known;
     const before = address === undefined ? undefined : this.#registry.keyAt(address);
     this.#followClock();
-    if (before === undefined) this.#admission.admitSighted(key, sighting);
-    const seen = this.#registry.see(sighting);
-    if (seen === undefined) return undefined;
-    if (kind !== undefined)
-      this.#registry.setProfile(
-        seen.key,
-        withSender(
-          withOrigin(profileAfter(seen, kind, atMs, this.#reports.shortLivedMs), origin),
-          sighting.sender,
-        ),
-      );
-    this.#reports.saveRhythm(seen.key);
-    const host = this.#registry.host(seen.key)!;
+    if (before === undefined && known === undefined) this.#admission.admitSighted(key, sighting);
+    const profileOf = (seen: Host): HostProfile =>
+      this.#reports.withRhythm(seen.key, profileAfter(seen, kind!, sighting, this.#reports.shortLivedMs));
+    const host = this.#registry.see(sighting, kind && profileOf);
+    if (host === undefined) return undefined;
+    if (kind === undefined) this.#reports.saveRhythm(host.key);
+    else if (known !== undefined && isRenewal(known, host, sighting) && this.isMine(key)) {
+      this.#schedule(host);
+      return host;
+    }
     // The sighting may have identified a host that was known only by its address.
     if (before !== undefined && before !== host.key && this.#registry.host(before) === undefined)
       this.#drop(before);
@@ -234,7 +240,7 @@ export class HostMonitor {
     this.#updated.add(host.key);
     this.#writer.touched(host.key);
     this.#schedule(host);
-    return host;
+    return this.#registry.host(host.key);
   }
 
   /**
@@ -257,10 +263,12 @@ export class HostMonitor {
   heartbeat(key: string, atMs: number): boolean {
     if (!this.isMine(key)) return false;
     this.#followClock();
+    const before = this.host(key);
     this.#registry.heartbeat(key, atMs);
     this.#condition.heard(key, this.#clock.toMonotonic(atMs));
-    this.#updated.add(key);
-    const stoppedMs = this.host(key)?.profile?.agentStoppedMs;
+    // A further heartbeat cannot change the state of a healthy host.
+    if (before?.state !== "healthy" || before.lastHeartbeatMs === undefined) this.#updated.add(key);
+    const stoppedMs = before?.profile?.agentStoppedMs;
     if (stoppedMs !== undefined && atMs > stoppedMs + overtakenMs) this.#setAgentStopped(key, undefined);
     return true;
   }
@@ -299,8 +307,7 @@ export class HostMonitor {
     // The labels of old samples must not narrow those of the host's first live reports.
     const isOld = host !== undefined && isHistoryOnly(host);
     const shared = isOld ? labels : this.#evidence.addLabels(key, labels, this.#clock.monotonicNow());
-    this.#registry.setSharedLabels(key, shared);
-    this.#writer.touched(key);
+    if (this.#registry.setSharedLabels(key, shared)) this.#writer.touched(key);
     return true;
   }
 
@@ -403,7 +410,7 @@ export class HostMonitor {
   agreedOn(keys: readonly string[] | undefined): void {
     const { agreed } = this.#deps;
     const transitions: RegistryTransition[] = [];
-    const all = keys === undefined ? [...agreed.records()].map(({ key }) => key) : keys;
+    const all = keys ?? Array.from(agreed.records(), ({ key }) => key);
     for (const key of all) {
       if (this.isMine(key)) {
         // This broker owns the host, but a broker with an older ring may have overwritten its record. Compare it again.
@@ -560,7 +567,9 @@ export class HostMonitor {
     this.#followClock();
     const nowMs = this.#clock.now();
     const atMs = this.#clock.monotonicNow();
-    const keys = [...(isSweep ? this.#share.hostKeys : this.#updated)];
+    for (const host of isSweep ? this.#registry.hosts : [])
+      if (this.#needsSweep(host, nowMs) && this.isMine(host.key)) this.#updated.add(host.key);
+    const keys = [...this.#updated];
     this.#updated.clear();
     const down = this.#failing.decide(keys, nowMs, atMs < this.#forcedUntilMs);
     const transitions = this.#registry.judge(nowMs, ({ key }) => down.has(key), [...keys, ...down]);
@@ -570,11 +579,18 @@ export class HostMonitor {
       else if (from !== undefined && isHealth(from)) this.#writer.changed(key, atMs);
       else this.#writer.touched(key);
     }
-    for (const key of keys) if (this.isMine(key) && this.#registry.host(key) === undefined) this.#drop(key);
+    for (const key of keys) if (this.#registry.host(key) === undefined && this.isMine(key)) this.#drop(key);
     for (const [key, goneAtMs] of isSweep ? this.#gone : [])
       if (atMs - goneAtMs > goneMs && this.#deps.agreed.record(key) === undefined) this.#gone.delete(key);
+    if (transitions.length > 0) this.#deps.changed?.(transitions);
     this.#feed.publish(transitions);
     return transitions.filter(({ to }) => to === "down").length;
+  }
+
+  /** Whether a host that was not updated must be evaluated, because time alone can change its state or the doubts about it. */
+  #needsSweep(host: Host, nowMs: number): boolean {
+    const isSteady = host.state === "healthy" || host.state === "registered" || host.state === "down";
+    return !isSteady || host.checks.size > 0 || !this.#registry.isSettled(host, nowMs);
   }
 
   /** After a step of the wall clock, shifts the times of all hosts by the same amount, so that none appears late or early. */
@@ -613,7 +629,7 @@ export class HostMonitor {
 
   #schedule(host: Host): void {
     const specs = isHistoryOnly(host) ? [] : this.#deps.checksOf(host);
-    if (this.#checks.set(host.key, specs))
+    if (this.#checks.set(host.key, specs) || (specs.length === 0 && host.checks.size > 0))
       this.#registry.keepChecks(host.key, new Set(specs.map(({ checkId }) => checkId)));
   }
 
@@ -632,4 +648,19 @@ export class HostMonitor {
     this.#gone.set(key, this.#clock.monotonicNow());
     this.#writer.touched(key);
   }
+}
+
+/** Whether a sighting has only extended the lease of a host's reports, which changes neither its record nor its state. */
+function isRenewal(before: Host, after: Host, { source, leaseMs, address }: HostSighting): boolean {
+  const lease = before.sources.get(source);
+  return (
+    source === "report" &&
+    address === undefined &&
+    lease !== undefined &&
+    lease.leaseMs === leaseMs &&
+    after.profile === before.profile &&
+    after.labels === before.labels &&
+    after.agentVersion === before.agentVersion &&
+    (before.state === "healthy" || before.state === "registered")
+  );
 }

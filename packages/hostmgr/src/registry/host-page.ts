@@ -59,7 +59,7 @@ const values: Readonly<Record<HostOrder, (host: Host) => number | string>> = {
 
 /**
  * A page of the matching hosts. It begins after the last host of the previous page, not at an offset, so hosts that are added or
- * deleted between two pages cause no duplicates or gaps. O(hosts + matching × log matching).
+ * deleted between two pages cause no duplicates or gaps. O(hosts × log limit).
  *
  * @throws {RangeError} for a limit out of range or an invalid `after`
  */
@@ -73,15 +73,22 @@ export function pageOf(hosts: Iterable<Host>, query: HostQuery = {}): HostPage {
   const matches = matcher(query);
   const byState = new Map<HostState, number>();
   const rest: { readonly host: Host; readonly place: Place }[] = [];
+  const byPlace = (a: { place: Place }, b: { place: Place }): number => sign * compare(a.place, b.place);
   let total = 0;
+  /** No host after this place can be on the page, or be the first of the next. */
+  let end: Place | undefined;
   for (const host of hosts) {
     if (!matches(host)) continue;
     total++;
     byState.set(host.state, (byState.get(host.state) ?? 0) + 1);
     const place = placeOf(host);
-    if (start === undefined || sign * compare(place, start) > 0) rest.push({ host, place });
+    if (start !== undefined && sign * compare(place, start) <= 0) continue;
+    if (end !== undefined && sign * compare(place, end) > 0) continue;
+    if (rest.push({ host, place }) < 4 * (limit + 1)) continue;
+    rest.sort(byPlace).length = limit + 1;
+    end = rest[limit]!.place;
   }
-  rest.sort((a, b) => sign * compare(a.place, b.place));
+  rest.sort(byPlace);
   const page = rest.slice(0, limit);
   const last = page.at(-1);
   const next = rest.length > limit && last !== undefined ? encodePlace(order, last.place) : undefined;

@@ -1,4 +1,5 @@
-import type { Host, HostKind, HostOrigin, HostProfile } from "./host.ts";
+import type { Host, HostKind, HostProfile, HostSighting } from "./host.ts";
+import { Interner, internLabels } from "./interner.ts";
 
 type Labels = ReadonlyMap<string, string>;
 
@@ -6,42 +7,95 @@ type Labels = ReadonlyMap<string, string>;
 const hostKinds: readonly HostKind[] = ["history", "sender", "instance", "machine"];
 
 /** The label of a replicated record that holds the profile. Brokers of older versions store it like any other label. */
-const profileLabel = "__profile__";
+export const profileLabel = "__profile__";
 /** The limits of a replicated record. */
 const labelsMax = 64;
 const labelValueLengthMax = 2_048;
+
+const noNames: readonly string[] = [];
+const nameLists = new Interner<readonly string[]>();
+const profiles = new Interner<HostProfile | undefined>();
+/** The sorted names of each set of labels from series. */
+const sortedNames = new WeakMap<Labels, readonly string[]>();
 
 /** Returns the kind that takes precedence when a host's reports have indicated both. */
 export function strongerKind(a: HostKind, b: HostKind): HostKind {
   return hostKinds.indexOf(b) > hostKinds.indexOf(a) ? b : a;
 }
 
-/** The profile of a host after a report. A sender becomes a machine when it has reported for `shortLivedMs`. */
-export function profileAfter(host: Host, shown: HostKind, atMs: number, shortLivedMs: number): HostProfile {
+/**
+ * Returns the profile of a host after a report, which is the same object if nothing has changed. A sender becomes a machine when it has
+ * reported for `shortLivedMs`.
+ */
+export function profileAfter(
+  host: Host,
+  shown: HostKind,
+  sighting: Pick<HostSighting, "atMs" | "origin" | "sender">,
+  shortLivedMs: number,
+): HostProfile {
+  const { atMs } = sighting;
   const before = host.profile ?? {
     kind: shown,
     // Older brokers stored no profile. The time since which the host is healthy approximates its first report.
     firstReportMs: host.state === "healthy" ? host.sinceMs : undefined,
-    labelNames: [],
+    labelNames: noNames,
     mixedUntilMs: undefined,
   };
-  const kind = strongerKind(before.kind, shown);
-  if (kind !== "sender") return { ...before, kind, firstReportMs: undefined };
-  const { firstReportMs = atMs } = before;
-  return atMs - firstReportMs >= shortLivedMs
-    ? { ...before, kind: "machine", firstReportMs: undefined }
-    : { ...before, kind, firstReportMs };
+  const strongest = strongerKind(before.kind, shown);
+  const sinceMs = before.firstReportMs ?? atMs;
+  const kind = strongest === "sender" && atMs - sinceMs >= shortLivedMs ? "machine" : strongest;
+  const firstReportMs = kind === "sender" ? sinceMs : undefined;
+  // A machine that is also probed remains a machine when its own reports stop.
+  const origin = before.origin === "own" ? "own" : (sighting.origin ?? before.origin);
+  // The first sender is kept, so that a host with two senders causes no writes.
+  const name = before.sender === undefined && kind !== "instance" ? sighting.sender : undefined;
+  const isSame = kind === before.kind && firstReportMs === before.firstReportMs && origin === before.origin;
+  if (isSame && name === undefined) return before;
+  const sender = name === undefined ? before.sender : { name, isLate: false };
+  return changedProfile(before, (profile) => {
+    profile.kind = kind;
+    profile.firstReportMs = firstReportMs;
+    profile.origin = origin;
+    profile.sender = sender;
+  });
 }
 
-/** The profile after a report of this origin. A machine that is also probed remains a machine when its own reports stop. */
-export function withOrigin(profile: HostProfile, origin: HostOrigin | undefined): HostProfile {
-  return origin === undefined || profile.origin === "own" ? profile : { ...profile, origin };
+type ProfileDraft = { -readonly [Name in keyof HostProfile]: HostProfile[Name] };
+
+/** Hosts that report together get equal profiles at the same time, so these are compared with the last few of their sender. */
+const recentProfiles = new Interner<HostProfile[]>();
+const recentProfilesMax = 6;
+
+/** Returns a changed copy of a profile, or an equal one of another host. */
+export function changedProfile(before: HostProfile, change: (profile: ProfileDraft) => void): HostProfile {
+  const { kind, origin, firstReportMs, labelNames, mixedUntilMs, rhythm, agentStoppedMs, sender } = before;
+  const profile = { kind, origin, firstReportMs, labelNames, mixedUntilMs, rhythm, agentStoppedMs, sender };
+  change(profile);
+  const recent = recentProfiles.intern(profile.sender?.name ?? "", () => []);
+  for (const other of recent) {
+    if (profile.sender?.isLate === other.sender?.isLate) profile.sender = other.sender;
+    if (isSameRhythm(profile.rhythm, other.rhythm)) profile.rhythm = other.rhythm;
+    if (isSameProfile(profile, other)) return other;
+  }
+  if (recent.unshift(profile) > recentProfilesMax) recent.pop();
+  return profile;
 }
 
-/** The profile after a report through this sender. It keeps the first one, so that a host with two senders causes no writes. */
-export function withSender(profile: HostProfile, name: string | undefined): HostProfile {
-  const isKept = name === undefined || profile.sender !== undefined || profile.kind === "instance";
-  return isKept ? profile : { ...profile, sender: { name, isLate: false } };
+function isSameProfile(a: HostProfile, b: HostProfile): boolean {
+  return (
+    a.kind === b.kind &&
+    a.origin === b.origin &&
+    a.firstReportMs === b.firstReportMs &&
+    a.labelNames === b.labelNames &&
+    a.mixedUntilMs === b.mixedUntilMs &&
+    a.agentStoppedMs === b.agentStoppedMs &&
+    a.rhythm === b.rhythm &&
+    a.sender === b.sender
+  );
+}
+
+function isSameRhythm(a: HostProfile["rhythm"], b: HostProfile["rhythm"]): boolean {
+  return a?.intervalMs === b?.intervalMs && a?.silentAfterMs === b?.silentAfterMs;
 }
 
 /**
@@ -71,21 +125,46 @@ function isExpected({ sources, agentVersion, lastHeartbeatMs }: Host): boolean {
 }
 
 /**
- * Returns a copy of a host with new labels. Labels from the host file or a registration (`given`) take precedence over those that
+ * Returns the labels and the profile of a host after a change of its labels. Labels from the host file or a registration (`given`) take precedence over those that
  * all its series have in common (`shared`).
  *
  * @param labels - an omitted part stays unchanged
  */
-export function withLabels(host: Host, labels: { readonly given?: Labels; readonly shared?: Labels }): Host {
+export function withLabels(
+  host: Host,
+  labels: { readonly given?: Labels; readonly shared?: Labels },
+): Pick<Host, "labels" | "profile"> {
   const { profile } = host;
-  if (profile === undefined) return { ...host, labels: labels.given ?? host.labels };
+  if (profile === undefined) return { labels: labels.given ?? host.labels, profile };
   const current = (isShared: boolean): Labels =>
     new Map([...host.labels].filter(([name]) => profile.labelNames.includes(name) === isShared));
-  const { given = current(false), shared = current(true) } = labels;
-  const room = Math.max(0, labelsMax - 1 - given.size);
-  const added = [...shared].filter(([name]) => !given.has(name)).slice(0, room);
-  const labelNames = added.map(([name]) => name).sort();
-  return { ...host, labels: new Map([...added, ...given]), profile: { ...profile, labelNames } };
+  const hasGiven = labels.given !== undefined || host.labels.size !== profile.labelNames.length;
+  const { given = hasGiven ? current(false) : undefined, shared = current(true) } = labels;
+  const room = Math.max(0, labelsMax - 1 - (given?.size ?? 0));
+  const added =
+    given === undefined && shared.size <= room
+      ? shared
+      : new Map([...shared].filter(([name]) => !given?.has(name)).slice(0, room));
+  const labelNames = sortedNamesOf(added);
+  return {
+    labels: given === undefined ? added : internLabels([...added, ...given]),
+    profile:
+      labelNames === profile.labelNames
+        ? profile
+        : changedProfile(profile, (draft) => {
+            draft.labelNames = labelNames;
+          }),
+  };
+}
+
+function sortedNamesOf(labels: Labels): readonly string[] {
+  const names = sortedNames.get(labels) ?? internNames([...labels.keys()].sort());
+  sortedNames.set(labels, names);
+  return names;
+}
+
+function internNames(names: readonly string[]): readonly string[] {
+  return names.length === 0 ? noNames : nameLists.intern(JSON.stringify(names), () => names);
 }
 
 /** The labels of a host's replicated record. The profile is left out when the record has no room for it. */
@@ -108,9 +187,12 @@ export function recordLabelsOf({ labels, profile }: Host): Labels {
 export function splitRecordLabels(all: Labels): Pick<Host, "labels" | "profile"> {
   const value = all.get(profileLabel);
   if (value === undefined) return { labels: all, profile: undefined };
-  const labels = new Map(all);
-  labels.delete(profileLabel);
-  return { labels, profile: parseProfile(value) };
+  return { labels: withoutProfile(all), profile: profiles.intern(value, () => parseProfile(value)) };
+}
+
+/** Returns the labels of a record without the one that holds the profile. */
+export function withoutProfile(all: Labels): Labels {
+  return internLabels([...all].filter(([name]) => name !== profileLabel));
 }
 
 function parseProfile(value: string): HostProfile | undefined {
@@ -122,7 +204,7 @@ function parseProfile(value: string): HostProfile | undefined {
       kind,
       firstReportMs: Number(firstReportMs) || undefined,
       mixedUntilMs: Number(mixedUntilMs) || undefined,
-      labelNames,
+      labelNames: internNames(labelNames),
       ...((origin === "probe" || origin === "own") && { origin }),
       ...(Number.isFinite(agentStoppedMs) && { agentStoppedMs }),
       ...(typeof name === "string" && { sender: { name, isLate: isLate === true } }),

@@ -37,10 +37,33 @@ export function recordOf(host: Host, isFlapping = false): HostRecord {
   return { key, hostId, addresses, labels, sources, agentVersion, ...how };
 }
 
+/** Whether two records of a host have the same row. */
+export function isSameRecord(a: HostRecord, b: HostRecord): boolean {
+  if (a.sinceMs !== b.sinceMs || a.state !== b.state || a.labels.size !== b.labels.size) return false;
+  for (const [name, value] of a.labels) if (b.labels.get(name) !== value) return false;
+  return (
+    a.hostId === b.hostId &&
+    a.agentVersion === b.agentVersion &&
+    a.reason === b.reason &&
+    a.isBeating === b.isBeating &&
+    a.isFlapping === b.isFlapping &&
+    a.maintenance?.untilMs === b.maintenance?.untilMs &&
+    a.maintenance?.by === b.maintenance?.by &&
+    a.maintenance?.reason === b.maintenance?.reason &&
+    a.addresses.length === b.addresses.length &&
+    a.addresses.every((address, i) => address === b.addresses[i]) &&
+    a.sources.length === b.sources.length &&
+    a.sources.every(
+      ({ source, leaseMs = 0 }, i) =>
+        source === b.sources[i]!.source && leaseMs === (b.sources[i]!.leaseMs ?? 0),
+    )
+  );
+}
+
 /** Longer reasons are cut. */
 const reasonMax = 200;
 
-/** A record as a JSON array. This form is compact, which matters with up to 100,000 records. */
+/** A record as a JSON array. This form is compact, which matters with many records. */
 export type RecordRow = readonly [
   key: string,
   hostId: string | null,

@@ -21,6 +21,7 @@ import {
 } from "./host.ts";
 import { splitRecordLabels, withLabels } from "./host-profile.ts";
 import type { HostRecord } from "./host-record.ts";
+import { Interner } from "./interner.ts";
 import { type HostHandover, type Takeover, takenOver } from "./takeover.ts";
 import { defaultVerdictOptions, type VerdictOptions, verdictOn } from "./verdict.ts";
 
@@ -33,6 +34,10 @@ const optionNames = ["hostsMax", ...Object.keys({ ...defaultVerdictOptions, ...d
 
 /** A host has adopted the new heartbeat interval once two heartbeats are at most this many intervals apart. */
 const followingIntervals = 1.25;
+
+/** The lease of a host's reports may begin this many milliseconds early, and at most this share of its duration. */
+const sharedLeaseMs = 1_000;
+const sharedLeaseShare = 0.0001;
 
 /** A transition, with the host. */
 export interface RegistryTransition extends HostTransition {
@@ -48,12 +53,22 @@ export class HostRegistry {
   #verdictOptions: VerdictOptions;
   readonly #thresholds: CheckThresholds;
   readonly #hostsMax: number;
+  readonly #merged: ((key: string) => void) | undefined;
   readonly #hosts = new Map<string, Host>();
   /** Keys by address. */
   readonly #byAddress = new Map<string, string>();
+  /** The last values of these fields, which the next host shares if its own are equal. */
+  #lastSources: Host["sources"] = empty.sources;
+  #lastReporting: Reporting | undefined;
+  #lastTransitions: { readonly before: Host["transitions"]; readonly after: Host["transitions"] } | undefined;
+  readonly #recordedSources = new Interner<Host["sources"]>(64);
 
-  /** @throws {TypeError} when an option is not a number */
-  constructor({ hostsMax = 100_000, ...options }: HostRegistryOptions = {}) {
+  /**
+   * @param merged - called with the key of a host that was known only by an address, when another host has turned out to be the same
+   * @throws {TypeError} when an option is not a number
+   */
+  constructor({ hostsMax = 100_000, ...options }: HostRegistryOptions = {}, merged?: (key: string) => void) {
+    this.#merged = merged;
     for (const [name, value] of Object.entries({ hostsMax, ...options }))
       if (optionNames.includes(name) && value !== undefined && typeof value !== "number")
         throw wrongType(name, "number", value);
@@ -87,10 +102,10 @@ export class HostRegistry {
     const beforeMs = this.#verdictOptions.heartbeatMs;
     if (heartbeatMs === beforeMs) return;
     this.#verdictOptions = { ...this.#verdictOptions, heartbeatMs };
-    for (const [key, host] of this.#hosts) {
+    for (const host of this.#hosts.values()) {
       const formerMs = host.formerHeartbeatMs ?? beforeMs;
       const isKept = formerMs > heartbeatMs || host.state === "down";
-      this.#hosts.set(key, { ...host, formerHeartbeatMs: isKept ? formerMs : undefined });
+      this.#edit(host).formerHeartbeatMs = isKept ? formerMs : undefined;
     }
   }
 
@@ -108,9 +123,10 @@ export class HostRegistry {
    * Records a sighting. A host that was known only by its address keeps its data when its id becomes known. An address belongs to
    * the host that was last seen there.
    *
+   * @param profileOf - returns the host's profile after the sighting
    * @returns the host; undefined when there are too many hosts
    */
-  see(sighting: HostSighting): Host | undefined {
+  see(sighting: HostSighting, profileOf?: (host: Host) => HostProfile): Host | undefined {
     const { address, hostId } = sighting;
     if (address === undefined && hostId === undefined)
       throw new TypeError("a sighting needs an address or a hostId");
@@ -119,9 +135,12 @@ export class HostRegistry {
     if (typeof sighting.atMs !== "number") throw wrongType("atMs", "number", sighting.atMs);
     const known = this.#find(sighting);
     if (known === undefined && this.isFull) return undefined;
-    const key = hostId ?? known?.key ?? `[${address}]`;
-    const base = known ?? emptyHost(key, sighting.atMs);
-    const host = merged(base, sighting, key);
+    // A known host keeps its string, so that all maps share one copy of it.
+    const key = (hostId === known?.key ? known?.key : hostId) ?? known?.key ?? `[${address}]`;
+    const host = known === undefined ? emptyHost(key, sighting.atMs) : copyOf(known);
+    merge(host, sighting, key);
+    host.sources = this.#sourcesAfter(host.sources, sighting);
+    if (profileOf !== undefined) host.profile = profileOf(host);
     if (known !== undefined && known.key !== key) this.#hosts.delete(known.key);
     // The host may have dropped its oldest address to stay within the limit.
     if (known !== undefined) for (const before of known.addresses) this.#release(before, known.key);
@@ -141,7 +160,7 @@ export class HostRegistry {
       this.#drop(host);
       return true;
     }
-    this.#hosts.set(key, { ...host, sources });
+    this.#edit(host).sources = sources;
     return false;
   }
 
@@ -156,22 +175,20 @@ export class HostRegistry {
     if (before === undefined && this.isFull) return undefined;
     const host = before ?? emptyHost(key, sinceMs);
     const isNews = state !== host.state || host.transitions.length === 0;
-    const from = host.transitions.length === 0 ? undefined : host.state;
-    const seq = (host.transitions.at(-1)?.seq ?? 0) + 1;
-    const transition: HostTransition = { seq, from, to: state, reason, evidence: "", atMs: sinceMs };
-    const transitions = isNews
-      ? [...host.transitions.slice(1 - transitionsMax), transition]
-      : host.transitions;
+    const transitions = isNews ? this.#transitionsAfter(host, state, reason, "", sinceMs) : host.transitions;
     const { hostId, addresses, agentVersion, maintenance } = record;
-    const { labels, profile } = splitRecordLabels(record.labels);
-    const sources = new Map(
-      record.sources.map(({ source, leaseMs }) => [source, { seenMs: sinceMs, leaseMs }]),
-    );
     for (const address of host.addresses) this.#release(address, key);
     for (const address of addresses) this.#claim(address, key);
-    const known = { hostId, addresses, labels, profile, sources, agentVersion, maintenance };
-    this.#hosts.set(key, { ...host, ...known, state, sinceMs, transitions });
-    return isNews ? { ...transition, key, isInMaintenance: maintenance !== undefined } : undefined;
+    const after = this.#edit(host);
+    Object.assign(after, splitRecordLabels(record.labels), { agentVersion, maintenance, state, sinceMs });
+    after.hostId = hostId === host.key ? host.key : hostId;
+    after.addresses = addresses.length === 0 ? empty.addresses : addresses;
+    after.transitions = transitions;
+    after.sources = this.#recordedSources.intern(
+      JSON.stringify([sinceMs, record.sources]),
+      () => new Map(record.sources.map(({ source, leaseMs }) => [source, { seenMs: sinceMs, leaseMs }])),
+    );
+    return isNews ? lastTransitionOf(after) : undefined;
   }
 
   /** Deletes a host that another broker watched, and that has no replicated record any more. */
@@ -186,43 +203,47 @@ export class HostRegistry {
    */
   handOver(key: string): HostHandover | undefined {
     const host = this.#hosts.get(key);
-    const none = { checks: new Map(), lastHeartbeatMs: undefined, reporting: undefined };
-    if (host !== undefined) this.#hosts.set(key, { ...host, ...none });
+    const none = { checks: empty.checks, lastHeartbeatMs: undefined, reporting: undefined };
+    this.#change(key, () => none);
     return host;
   }
 
   /** Starts watching a host that another broker watched; see `takenOver`. */
   takeOver(key: string, takeover: Takeover): void {
-    this.#change(key, (host) => takenOver(host, takeover, this.#verdictOptions));
+    this.#change(key, (host) => {
+      const taken = takenOver(host, takeover, this.#verdictOptions);
+      let sources: Host["sources"] = empty.sources;
+      for (const [source, { seenMs: atMs, leaseMs }] of taken.sources)
+        sources = this.#sourcesAfter(sources, { source, leaseMs, atMs });
+      return { ...taken, sources, checks: taken.checks.size === 0 ? empty.checks : taken.checks };
+    });
   }
 
   /** Records a heartbeat of a known host. One that is older than the last is ignored. */
   heartbeat(key: string, atMs: number): void {
     const { heartbeatMs } = this.#verdictOptions;
-    this.#change(key, (host) => {
-      const { lastHeartbeatMs: beforeMs = atMs, formerHeartbeatMs } = host;
-      const beaten = { ...host, lastHeartbeatMs: Math.max(beforeMs, atMs) };
-      if (formerHeartbeatMs === undefined) return beaten;
-      const isFollowing = atMs > beforeMs && atMs - beforeMs <= heartbeatMs * followingIntervals;
-      return isFollowing || formerHeartbeatMs <= heartbeatMs
-        ? { ...beaten, formerHeartbeatMs: undefined }
-        : beaten;
-    });
+    const host = this.#editKey(key);
+    if (host === undefined) return;
+    const { lastHeartbeatMs: beforeMs = atMs, formerHeartbeatMs } = host;
+    host.lastHeartbeatMs = Math.max(beforeMs, atMs);
+    if (formerHeartbeatMs === undefined) return;
+    const isFollowing = atMs > beforeMs && atMs - beforeMs <= heartbeatMs * followingIntervals;
+    if (isFollowing || formerHeartbeatMs <= heartbeatMs) host.formerHeartbeatMs = undefined;
   }
 
   /** Records whether a host is reporting normally, is late or is silent. */
   report(key: string, reporting: Reporting | undefined): void {
-    this.#change(key, (host) => {
-      const lastReportMs = Math.max(host.lastReportMs ?? 0, reporting?.lastMs ?? 0) || undefined;
-      return { ...host, reporting, lastReportMs };
-    });
+    const host = this.#editKey(key);
+    if (host === undefined) return;
+    if (!isSameReporting(reporting, this.#lastReporting)) this.#lastReporting = reporting;
+    host.reporting = this.#lastReporting;
+    host.lastReportMs = Math.max(host.lastReportMs ?? 0, reporting?.lastMs ?? 0) || undefined;
   }
 
   /** Shifts all times of a host after a step of the wall clock, so that their ages stay the same. */
   clockSet(key: string, byMs: number): void {
     const moved = (ms: number | undefined): number | undefined => (ms === undefined ? undefined : ms + byMs);
     this.#change(key, (host) => ({
-      ...host,
       sinceMs: host.sinceMs + byMs,
       lastReportMs: moved(host.lastReportMs),
       lastHeartbeatMs: moved(host.lastHeartbeatMs),
@@ -247,10 +268,10 @@ export class HostRegistry {
     this.#change(key, (host) => {
       const before = host.checks.get(result.checkId) ?? newCheck;
       const after = afterResult(before, result, this.#thresholds);
-      if (after === before) return host;
+      if (after === before) return undefined;
       const checks = new Map(host.checks).set(result.checkId, after);
       const strip = [...host.strip.slice(1 - stripMax), { atMs: result.atMs, status: result.status }];
-      return { ...host, checks, strip };
+      return { checks, strip };
     });
   }
 
@@ -258,13 +279,13 @@ export class HostRegistry {
   keepChecks(key: string, checkIds: ReadonlySet<string>): void {
     this.#change(key, (host) => {
       const checks = new Map([...host.checks].filter(([checkId]) => checkIds.has(checkId)));
-      return checks.size === host.checks.size ? host : { ...host, checks };
+      return checks.size === host.checks.size ? undefined : { checks };
     });
   }
 
   /** Begins a host's maintenance, or ends it with undefined. */
   maintain(key: string, maintenance: Maintenance | undefined): void {
-    this.#change(key, (host) => ({ ...host, maintenance }));
+    this.#change(key, () => ({ maintenance }));
   }
 
   /** Replaces a host's labels, except those that come from its series. */
@@ -272,13 +293,28 @@ export class HostRegistry {
     this.#change(key, (host) => withLabels(host, { given: labels }));
   }
 
-  /** Replaces the labels that come from a host's series. A host without a profile gets none. */
-  setSharedLabels(key: string, shared: ReadonlyMap<string, string>): void {
-    this.#change(key, (host) => withLabels(host, { shared }));
+  /** Replaces the labels that come from a host's series. A host without a profile gets none. @returns false if nothing has changed */
+  setSharedLabels(key: string, shared: ReadonlyMap<string, string>): boolean {
+    const host = this.#hosts.get(key);
+    if (host === undefined) return false;
+    const { labels, profile } = withLabels(host, { shared });
+    if (labels === host.labels && profile === host.profile) return false;
+    const after = this.#edit(host);
+    after.labels = labels;
+    after.profile = profile;
+    return true;
   }
 
   setProfile(key: string, profile: HostProfile): void {
-    this.#change(key, (host) => ({ ...host, profile }));
+    const host = this.#editKey(key);
+    if (host !== undefined) host.profile = profile;
+  }
+
+  /** Whether {@link judge} would leave a host as it is, whatever its `mayFall` returns. It allocates nothing for a healthy host. */
+  isSettled(host: Host, nowMs: number): boolean {
+    const { state, transitions, maintenance } = host;
+    if (transitions.length === 0 || maintenance !== undefined || hasExpired(host, nowMs)) return false;
+    return verdictOn(host, nowMs, true, this.#verdictOptions).state === state;
   }
 
   /**
@@ -299,20 +335,14 @@ export class HostRegistry {
       if (host === undefined) continue;
       const verdict = verdictOn(host, nowMs, mayFall(host), this.#verdictOptions);
       const { state, reason } = verdict;
-      const evidence = verdict.evidence.slice(0, evidenceMax);
       if (state === host.state && host.transitions.length > 0) continue;
-      const from = host.transitions.length === 0 ? undefined : host.state;
-      const seq = (host.transitions.at(-1)?.seq ?? 0) + 1;
-      const transition: HostTransition = { seq, from, to: state, reason, evidence, atMs: nowMs };
-      const after = {
-        ...host,
-        state,
-        sinceMs: verdict.sinceMs ?? nowMs,
-        transitions: [...host.transitions.slice(1 - transitionsMax), transition],
-      };
-      this.#hosts.set(key, after);
+      const evidence = verdict.evidenceOf(host).slice(0, evidenceMax);
+      const after = this.#edit(host);
+      after.transitions = this.#transitionsAfter(host, state, reason, evidence, nowMs);
+      after.state = state;
+      after.sinceMs = verdict.sinceMs ?? nowMs;
       if (state === "forgotten") this.#drop(after);
-      transitions.push({ ...transition, key, isInMaintenance: host.maintenance !== undefined });
+      transitions.push(lastTransitionOf(after));
     }
     transitions.sort((a, b) => (a.key < b.key ? -1 : 1));
     return transitions;
@@ -333,31 +363,89 @@ export class HostRegistry {
     const other = before === undefined || before === key ? undefined : this.#hosts.get(before);
     if (other === undefined) return;
     // A host that was known only by this address is the same host.
-    if (other.hostId === undefined) this.#hosts.delete(other.key);
-    else
-      this.#hosts.set(other.key, { ...other, addresses: other.addresses.filter((each) => each !== address) });
+    if (other.hostId === undefined) {
+      this.#hosts.delete(other.key);
+      this.#merged?.(other.key);
+    } else this.#edit(other).addresses = other.addresses.filter((each) => each !== address);
   }
 
   #release(address: string, key: string): void {
     if (this.#byAddress.get(address) === key) this.#byAddress.delete(address);
   }
 
-  #change(key: string, change: (host: Host) => Host): void {
+  /** Replaces a host with a copy, which the caller changes before anything else reads it. */
+  #edit(host: Host): HostDraft {
+    const copy = copyOf(host);
+    this.#hosts.set(copy.key, copy);
+    return copy;
+  }
+
+  #editKey(key: string): HostDraft | undefined {
     const host = this.#hosts.get(key);
-    if (host !== undefined) this.#hosts.set(key, change(host));
+    return host && this.#edit(host);
+  }
+
+  /** @param change - returns the fields that change; undefined for none */
+  #change(key: string, change: (host: Host) => Partial<Host> | undefined): void {
+    const host = this.#hosts.get(key);
+    const changed = host && change(host);
+    if (changed !== undefined) Object.assign(this.#edit(host!), changed);
+  }
+
+  /** Hosts that are known only from their reports share one map with all that were seen within {@link sharedLeaseMs}. */
+  #sourcesAfter(
+    sources: Host["sources"],
+    { source, leaseMs, atMs }: Pick<HostSighting, "source" | "leaseMs" | "atMs">,
+  ): Host["sources"] {
+    const isOnlyReported = source === "report" && sources.size === (sources.has(source) ? 1 : 0);
+    if (!isOnlyReported) return new Map(sources).set(source, { seenMs: atMs, leaseMs });
+    const last = this.#lastSources.get(source);
+    const earlierMs = last === undefined || last.leaseMs !== leaseMs ? -1 : atMs - last.seenMs;
+    if (earlierMs < 0 || earlierMs > Math.min(sharedLeaseMs, (leaseMs ?? 0) * sharedLeaseShare))
+      this.#lastSources = new Map([[source, { seenMs: atMs, leaseMs }]]);
+    return this.#lastSources;
+  }
+
+  /** Hosts that have always changed together share their list of transitions. */
+  #transitionsAfter(
+    { state, transitions: before }: Host,
+    to: Host["state"],
+    reason: string,
+    evidence: string,
+    atMs: number,
+  ): Host["transitions"] {
+    const from = before.length === 0 ? undefined : state;
+    const seq = (before.at(-1)?.seq ?? 0) + 1;
+    const shared = this.#lastTransitions;
+    const last = shared?.after.at(-1);
+    const isSame =
+      last?.atMs === atMs &&
+      last.seq === seq &&
+      last.from === from &&
+      last.to === to &&
+      last.reason === reason &&
+      last.evidence === evidence;
+    if (isSame && shared!.before === before) return shared!.after;
+    const transition: HostTransition = isSame ? last : { seq, from, to, reason, evidence, atMs };
+    const after = before.slice(1 - transitionsMax).concat(transition);
+    this.#lastTransitions = { before, after };
+    return after;
   }
 
   /** Removes expired sources and maintenance; undefined when the last source has expired, and the host was deleted. */
   #withoutExpired(host: Host, nowMs: number): Host | undefined {
     const isOver = host.maintenance?.untilMs !== undefined && host.maintenance.untilMs <= nowMs;
     if (!isOver && !hasExpired(host, nowMs)) return host;
-    const sources = new Map([...host.sources].filter((source) => !isOverdue(host, source, nowMs)));
+    const sources = new Map(
+      [...host.sources].filter(([source, state]) => !isOverdue(host, source, state, nowMs)),
+    );
     if (sources.size === 0) {
       this.#drop(host);
       return undefined;
     }
-    const after = { ...host, sources, maintenance: isOver ? undefined : host.maintenance };
-    this.#hosts.set(host.key, after);
+    const after = this.#edit(host);
+    after.sources = sources;
+    if (isOver) after.maintenance = undefined;
     return after;
   }
 
@@ -376,13 +464,16 @@ function mapped<Key, Value>(
 
 /** Whether a lease has expired, or there is no source. */
 function hasExpired(host: Host, nowMs: number): boolean {
-  for (const source of host.sources) if (isOverdue(host, source, nowMs)) return true;
+  const report = host.sources.size === 1 ? host.sources.get("report") : undefined;
+  if (report !== undefined) return isOverdue(host, "report", report, nowMs);
+  for (const [source, state] of host.sources) if (isOverdue(host, source, state, nowMs)) return true;
   return host.sources.size === 0;
 }
 
 function isOverdue(
   { state }: Host,
-  [source, { seenMs, leaseMs }]: [HostSource, HostSourceState],
+  source: HostSource,
+  { seenMs, leaseMs }: HostSourceState,
   nowMs: number,
 ): boolean {
   // A host that is down cannot renew the lease of its reports, and its deletion would look like a recovery.
@@ -400,30 +491,74 @@ const empty = {
   transitions: [],
 } as const satisfies Partial<Host>;
 
-function emptyHost(key: string, atMs: number): Host {
-  const none = { hostId: undefined, agentVersion: undefined, maintenance: undefined };
-  const never = { lastReportMs: undefined, lastHeartbeatMs: undefined };
-  return { key, ...none, ...never, ...empty, state: "discovered", sinceMs: atMs };
+type HostDraft = { -readonly [Name in keyof Host]: Host[Name] };
+
+/** Every host is created here, so that all have one layout with their fields in the object itself. A spread would not ensure that. */
+function copyOf(host: Host): HostDraft {
+  return {
+    key: host.key,
+    hostId: host.hostId,
+    addresses: host.addresses,
+    labels: host.labels,
+    sources: host.sources,
+    agentVersion: host.agentVersion,
+    state: host.state,
+    sinceMs: host.sinceMs,
+    maintenance: host.maintenance,
+    lastReportMs: host.lastReportMs,
+    lastHeartbeatMs: host.lastHeartbeatMs,
+    formerHeartbeatMs: host.formerHeartbeatMs,
+    reporting: host.reporting,
+    profile: host.profile,
+    checks: host.checks,
+    strip: host.strip,
+    transitions: host.transitions,
+  };
 }
 
-function merged(
-  host: Host,
-  { source, address, hostId, labels, agentVersion, leaseMs, atMs }: HostSighting,
+const blank = copyOf({
+  ...empty,
+  ...{ hostId: undefined, agentVersion: undefined, maintenance: undefined },
+  ...{ lastReportMs: undefined, lastHeartbeatMs: undefined },
+  key: "",
+  state: "discovered",
+  sinceMs: 0,
+});
+
+function emptyHost(key: string, atMs: number): HostDraft {
+  const host = copyOf(blank);
+  host.key = key;
+  host.sinceMs = atMs;
+  return host;
+}
+
+/** Applies all of a sighting but its source. */
+function merge(
+  host: HostDraft,
+  { source, address, hostId, labels, agentVersion, atMs }: HostSighting,
   key: string,
-): Host {
-  const others = host.addresses.filter((each) => each !== address);
-  const addresses = address === undefined ? host.addresses : [...others.slice(1 - addressesMax), address];
-  const sources = new Map(host.sources).set(source, { seenMs: atMs, leaseMs });
-  const lastReportMs = source === "report" ? Math.max(host.lastReportMs ?? atMs, atMs) : host.lastReportMs;
-  return {
-    ...(labels === undefined ? host : withLabels(host, { given: labels })),
-    key,
-    hostId: hostId ?? host.hostId,
-    addresses,
-    sources,
-    agentVersion: agentVersion ?? host.agentVersion,
-    lastReportMs,
-  };
+): void {
+  if (labels !== undefined) Object.assign(host, withLabels(host, { given: labels }));
+  if (address !== undefined)
+    host.addresses = [...host.addresses.filter((each) => each !== address).slice(1 - addressesMax), address];
+  host.key = key;
+  if (hostId !== undefined) host.hostId = key;
+  host.agentVersion = agentVersion ?? host.agentVersion;
+  if (source === "report") host.lastReportMs = Math.max(host.lastReportMs ?? atMs, atMs);
+}
+
+function lastTransitionOf({ key, transitions, maintenance }: Host): RegistryTransition {
+  const { seq, from, to, reason, evidence, atMs } = transitions.at(-1)!;
+  return { seq, from, to, reason, evidence, atMs, key, isInMaintenance: maintenance !== undefined };
+}
+
+function isSameReporting(a: Reporting | undefined, b: Reporting | undefined): boolean {
+  return (
+    a?.lastMs === b?.lastMs &&
+    a?.is === b?.is &&
+    a?.intervalMs === b?.intervalMs &&
+    a?.behindMs === b?.behindMs
+  );
 }
 
 function wrongType(name: string, expected: string, value: unknown): TypeError {

@@ -1,12 +1,12 @@
 import { FlapDamping, type FlapDampingOptions } from "./flap-damping.ts";
 import type { Host } from "./host.ts";
-import { type HostRecord, recordOf, rowOf } from "./host-record.ts";
+import { type HostRecord, isSameRecord, recordOf } from "./host-record.ts";
 import type { HostsCommand } from "./hosts-command.ts";
 import { failedCheckReason, isWorse } from "./verdict.ts";
 
 /** Limits for the replication of hosts. */
 export interface HostWriterOptions extends Partial<FlapDampingOptions> {
-  /** The maximum rate of commands each minute. Default 6. Changes wait, and are batched into one command. */
+  /** The maximum rate of commands each minute. Default 6. Changes wait, and are batched into one command. A backlog that would take over five minutes is written faster. */
   readonly writesPerMinute?: number;
   /** The number of commands that may be sent back to back after a quiet period. Default 6. */
   readonly burst?: number;
@@ -16,6 +16,8 @@ export interface HostWriterOptions extends Partial<FlapDampingOptions> {
 
 /** Hosts that are compared with their records at a time, which takes about 10 ms. */
 const comparedMax = 2_000;
+/** The rate rises so that a backlog is written within this many minutes, as far as one command for each call allows. */
+const backlogMinutes = 5;
 /** The recovery of a flapping host is replicated when it has lasted this many milliseconds. */
 const settledMs = 180_000;
 
@@ -59,6 +61,9 @@ export class HostWriter {
   readonly #unsettled = new Map<string, number>();
   #tokens: number;
   #filledMs: number;
+  /** The longest that the queue has been since it was last empty, or since a command had no effect. */
+  #backlog = 0;
+  #isEffective = true;
   #isWriting = false;
   #writes = 0;
   #failures = 0;
@@ -115,7 +120,9 @@ export class HostWriter {
     if (command === undefined) return;
     this.#tokens--;
     this.#isWriting = true;
-    await this.#propose(command);
+    const isCommitted = await this.#propose(command);
+    // The replicated records may be full. Repeating their refusal faster would only fill the log.
+    this.#isEffective = isCommitted && command.put.slice(-1).every(({ key }) => this.#deps.agreed(key));
     this.#isWriting = false;
   }
 
@@ -168,7 +175,10 @@ export class HostWriter {
   }
 
   #fill(nowMs: number): void {
-    const gained = (Math.max(0, nowMs - this.#filledMs) * this.#perMinute) / 60_000;
+    const { size } = this.#behind;
+    this.#backlog = size < this.#hostsPerWrite || !this.#isEffective ? 0 : Math.max(this.#backlog, size);
+    const perMinute = Math.max(this.#perMinute, this.#backlog / this.#hostsPerWrite / backlogMinutes);
+    const gained = (Math.max(0, nowMs - this.#filledMs) * perMinute) / 60_000;
     this.#tokens = Math.min(this.#burst, this.#tokens + gained);
     this.#filledMs = nowMs;
   }
@@ -191,8 +201,7 @@ export class HostWriter {
         continue;
       }
       const record = this.#wanted(host, agreed);
-      if (agreed === undefined || JSON.stringify(rowOf(record)) !== JSON.stringify(rowOf(agreed)))
-        put.push(record);
+      if (agreed === undefined || !isSameRecord(record, agreed)) put.push(record);
     }
     return put.length + forget.length === 0 ? undefined : { atMs, put, forget };
   }

@@ -46,7 +46,7 @@ export interface HostSender {
 export interface HostProfile {
   readonly kind: HostKind;
   /** Once it is `own`, it stays so. Absent until a report has shown it. */
-  readonly origin?: HostOrigin;
+  readonly origin?: HostOrigin | undefined;
   /** When a sender began to report; undefined for other kinds. */
   readonly firstReportMs: number | undefined;
   /** The names of the host's labels that come from its series. */
@@ -54,7 +54,7 @@ export interface HostProfile {
   /** Until this time several machines are assumed to report under the host's id. */
   readonly mixedUntilMs: number | undefined;
   /** Roughly how often the host reports, so that its next owner knows when it is overdue. */
-  readonly rhythm?: { readonly intervalMs: number; readonly silentAfterMs: number };
+  readonly rhythm?: { readonly intervalMs: number; readonly silentAfterMs: number } | undefined;
   /** When its agent stopped gracefully. The next heartbeat removes this. */
   readonly agentStoppedMs?: number | undefined;
   /** Set if the host's reports come through a program that also forwards those of other hosts. */

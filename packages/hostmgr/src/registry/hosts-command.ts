@@ -7,6 +7,8 @@ export interface HostsCommand {
   readonly put: readonly HostRecord[];
   /** Keys of deleted hosts. */
   readonly forget: readonly string[];
+  /** The number of records from which new hosts are ignored. Default 100,000. Set it only when no member runs 0.5.0, which ignores it. */
+  readonly hostsMax?: number;
 }
 
 /** The version of commands that this code writes and reads. */
@@ -14,8 +16,9 @@ export const hostsCommandVersion = 1;
 const hostsPerCommandMax = 1_000;
 
 /** Encodes a command as JSON, with one array for each host. */
-export function encodeHostsCommand({ atMs, put, forget }: HostsCommand): Uint8Array {
-  return Buffer.from(JSON.stringify([hostsCommandVersion, atMs, put.map(rowOf), forget]));
+export function encodeHostsCommand({ atMs, put, forget, hostsMax }: HostsCommand): Uint8Array {
+  const limit = hostsMax === undefined ? [] : [hostsMax];
+  return Buffer.from(JSON.stringify([hostsCommandVersion, atMs, put.map(rowOf), forget, ...limit]));
 }
 
 /** A decoded entry. */
@@ -34,7 +37,7 @@ export function decodeHostsCommand(bytes: Uint8Array): DecodedHostsCommand {
   }
   if (!Array.isArray(json) || !Number.isSafeInteger(json[0]))
     return { is: "malformed", reason: "expected a list that begins with a version" };
-  const [version, atMs, rows, forget] = json;
+  const [version, atMs, rows, forget, hostsMax] = json;
   if (version > hostsCommandVersion) return { is: "newer", version };
   if (!Number.isSafeInteger(atMs) || !Array.isArray(rows) || !Array.isArray(forget))
     return { is: "malformed", reason: "expected a time, records and keys" };
@@ -48,5 +51,9 @@ export function decodeHostsCommand(bytes: Uint8Array): DecodedHostsCommand {
   if (bad !== -1) return { is: "malformed", reason: `expected a record of a host at ${bad}` };
   if (!forget.every((key) => typeof key === "string"))
     return { is: "malformed", reason: "expected keys of hosts" };
-  return { is: "command", command: { atMs, put: put.filter((each) => each !== undefined), forget } };
+  const limit = Number.isSafeInteger(hostsMax) && { hostsMax };
+  return {
+    is: "command",
+    command: { atMs, put: put.filter((each) => each !== undefined), forget, ...limit },
+  };
 }

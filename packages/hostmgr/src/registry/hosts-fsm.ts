@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { asNewerVersion } from "@mon/base/internal";
 import { type HostRecord, recordOfRow, rowOf } from "./host-record.ts";
 import { decodeHostsCommand, hostsCommandVersion } from "./hosts-command.ts";
+import { RecordTable, recordOfStored, type StoredRecord } from "./record-table.ts";
 
 /** The outcome of a command. */
 export type HostsOutcome =
@@ -15,28 +16,19 @@ export type HostsOutcome =
     }
   | { readonly ok: false; readonly reason: string };
 
-/** A replicated host. */
-interface Agreed {
-  readonly record: HostRecord;
-  /** The time of the command that wrote it. */
-  readonly atMs: number;
-  /** The first 64 bits of the SHA-256 of its line in a snapshot. */
-  readonly fingerprint: bigint;
-}
-
 /** The version of snapshots that this code writes. */
 const snapshotVersion = 1;
 const snapshotHeader = Buffer.from(`${JSON.stringify({ version: snapshotVersion })}\n`);
 const linesPerChunk = 500;
-/** The limit of replicated hosts. It is not configurable, because members with different limits would diverge. */
-const hostsMax = 100_000;
+/** The limit of replicated hosts for a command that names none. A member has no setting for it, because members would diverge. */
+const defaultHostsMax = 100_000;
 
 /**
  * The replicated hosts, as a state machine for `@mon/raft`. Applying a command is O(hosts in the command). The hash is O(1): a
  * sum over the hosts, updated with each change. A snapshot has a line of JSON for each host, sorted by key.
  */
 export class HostsFsm {
-  #hosts = new Map<string, Agreed>();
+  #hosts = new RecordTable();
   #sum = 0n;
   readonly #changed: (keys: readonly string[] | undefined) => void;
 
@@ -46,17 +38,17 @@ export class HostsFsm {
   }
 
   get size(): number {
-    return this.#hosts.size;
+    return this.#hosts.stored.size;
   }
 
   /** A host's record on this member; other members may be ahead. */
   record(key: string): HostRecord | undefined {
-    return this.#hosts.get(key)?.record;
+    return this.#hosts.record(key);
   }
 
   /** All records, in no order. */
   *records(): Generator<HostRecord, void> {
-    for (const { record } of this.#hosts.values()) yield record;
+    yield* this.#hosts.records();
   }
 
   /** @throws {Error} for a command of a newer version: then this member has to be upgraded */
@@ -68,7 +60,7 @@ export class HostsFsm {
   }
 
   snapshot(): { chunks(): Iterable<Uint8Array> } {
-    const hosts = [...this.#hosts.values()];
+    const hosts = new Map(this.#hosts.stored);
     return { chunks: () => linesOf(hosts) };
   }
 
@@ -89,16 +81,15 @@ export class HostsFsm {
           `a newer version wrote this snapshot of hosts (${version}, and this one reads ${snapshotVersion}): upgrade this broker`,
         ),
       );
-    const hosts = new Map<string, Agreed>();
+    const hosts = new RecordTable();
     let sum = 0n;
     for (const line of lines) {
       const [atMs, row] = JSON.parse(line) as [number, unknown];
       const record = recordOfRow(row);
       if (record === undefined)
         throw new RangeError(`invalid record of a host in a snapshot: ${line.slice(0, 100)}`);
-      const agreed = agreedOf(record, atMs);
-      hosts.set(record.key, agreed);
-      sum += agreed.fingerprint;
+      hosts.set(record, atMs);
+      sum += fingerprintOf(record, atMs);
     }
     this.#hosts = hosts;
     this.#sum = BigInt.asUintN(64, sum);
@@ -122,10 +113,10 @@ export class HostsFsm {
       case "malformed":
         return { ok: false, reason: decoded.reason };
       case "command": {
-        const { atMs, put, forget } = decoded.command;
+        const { atMs, put, forget, hostsMax = defaultHostsMax } = decoded.command;
         const done = { changed: 0, stale: 0, full: 0 };
         const change = (key: string, record: HostRecord | undefined): void => {
-          const outcome = this.#change(key, record, atMs);
+          const outcome = this.#change(key, record, atMs, hostsMax);
           done[outcome]++;
           if (outcome === "changed") keys.push(key);
         };
@@ -138,32 +129,41 @@ export class HostsFsm {
     }
   }
 
-  #change(key: string, record: HostRecord | undefined, atMs: number): "changed" | "stale" | "full" {
-    const before = this.#hosts.get(key);
+  #change(
+    key: string,
+    record: HostRecord | undefined,
+    atMs: number,
+    hostsMax: number,
+  ): "changed" | "stale" | "full" {
+    const before = this.#hosts.stored.get(key);
     if (before !== undefined && before.atMs > atMs) return "stale";
-    if (before === undefined && record !== undefined && this.#hosts.size >= hostsMax) return "full";
-    const after = record && agreedOf(record, atMs);
-    if (after === undefined) this.#hosts.delete(key);
-    else this.#hosts.set(key, after);
-    this.#sum = BigInt.asUintN(64, this.#sum - (before?.fingerprint ?? 0n) + (after?.fingerprint ?? 0n));
+    if (before === undefined && record !== undefined && this.size >= hostsMax) return "full";
+    if (record === undefined) this.#hosts.delete(key);
+    else this.#hosts.set(record, atMs);
+    const removed = before === undefined ? 0n : fingerprintOf(recordOfStored(key, before), before.atMs);
+    const added = record === undefined ? 0n : fingerprintOf(record, atMs);
+    this.#sum = BigInt.asUintN(64, this.#sum - removed + added);
     return "changed";
   }
 }
 
-function agreedOf(record: HostRecord, atMs: number): Agreed {
-  const fingerprint = BigInt(`0x${hash("sha256", lineOf(record, atMs)).slice(0, 16)}`);
-  return { record, atMs, fingerprint };
+/** Returns the first 64 bits of the SHA-256 of a record's line in a snapshot. */
+function fingerprintOf(record: HostRecord, atMs: number): bigint {
+  return BigInt(`0x${hash("sha256", lineOf(record, atMs)).slice(0, 16)}`);
 }
 
 function lineOf(record: HostRecord, atMs: number): string {
   return JSON.stringify([atMs, rowOf(record)]);
 }
 
-function* linesOf(hosts: readonly Agreed[]): Generator<Uint8Array, void> {
-  const sorted = [...hosts].sort((a, b) => (a.record.key < b.record.key ? -1 : 1));
+function* linesOf(hosts: ReadonlyMap<string, StoredRecord>): Generator<Uint8Array, void> {
+  const sorted = [...hosts.keys()].sort();
   yield snapshotHeader;
   for (let at = 0; at < sorted.length; at += linesPerChunk) {
-    const lines = sorted.slice(at, at + linesPerChunk).map(({ record, atMs }) => lineOf(record, atMs));
+    const lines = sorted.slice(at, at + linesPerChunk).map((key) => {
+      const stored = hosts.get(key)!;
+      return lineOf(recordOfStored(key, stored), stored.atMs);
+    });
     yield Buffer.from(`${lines.join("\n")}\n`);
   }
 }

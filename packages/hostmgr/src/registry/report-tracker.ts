@@ -7,9 +7,9 @@ import {
   type SilenceOptions,
 } from "../silence/report-deadlines.ts";
 import { type SenderState, SenderWaits } from "../silence/sender-waits.ts";
-import type { HostSender } from "./host.ts";
+import type { HostProfile, HostSender } from "./host.ts";
 import type { HostMonitorDeps } from "./host-monitor-options.ts";
-import { mayEnd } from "./host-profile.ts";
+import { changedProfile, mayEnd } from "./host-profile.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { HostRegistry } from "./host-registry.ts";
 import type { HostWriter } from "./host-writer.ts";
@@ -93,7 +93,8 @@ export class ReportTracker {
     const { clock, condition } = this.#deps;
     const atMs = clock.toMonotonic(report.atMs);
     condition.heard(key, atMs);
-    if (!this.#deadlines.heard(key, { ...report, atMs }) && !isUrgent) return;
+    const { delayMs, known, isLast } = report;
+    if (!this.#deadlines.heard(key, { atMs, delayMs, known, isLast }) && !isUrgent) return;
     this.#publish(key);
     this.saveRhythm(key);
   }
@@ -101,17 +102,25 @@ export class ReportTracker {
   /** Copies a host's rhythm to its replicated profile, if it has changed much. */
   saveRhythm(key: string): void {
     const { registry, writer } = this.#deps;
-    const profile = registry.host(key)?.profile;
-    const learned = this.#deadlines.rhythm(key);
-    if (profile === undefined || learned === undefined) return;
-    const ratio = (profile.rhythm?.silentAfterMs ?? 0) / learned.silentAfterMs;
-    if (ratio < rhythmFactor && ratio > 1 / rhythmFactor) return;
-    const rhythm = {
-      intervalMs: Math.ceil(learned.intervalMs),
-      silentAfterMs: Math.ceil(learned.silentAfterMs),
-    };
-    registry.setProfile(key, { ...profile, rhythm });
+    const before = registry.host(key)?.profile;
+    const profile = before && this.withRhythm(key, before);
+    if (profile === undefined || profile === before) return;
+    registry.setProfile(key, profile);
     writer.touched(key);
+  }
+
+  /** Returns a profile with the host's learned rhythm; the same object unless that has changed much. */
+  withRhythm(key: string, profile: HostProfile): HostProfile {
+    const learned = this.#deadlines.rhythm(key);
+    if (learned === undefined) return profile;
+    const ratio = (profile.rhythm?.silentAfterMs ?? 0) / learned.silentAfterMs;
+    if (ratio < rhythmFactor && ratio > 1 / rhythmFactor) return profile;
+    return changedProfile(profile, (draft) => {
+      draft.rhythm = {
+        intervalMs: Math.ceil(learned.intervalMs),
+        silentAfterMs: Math.ceil(learned.silentAfterMs),
+      };
+    });
   }
 
   /** Expects an unregistered host to stop. It may go on reporting for a while, until it is shut down. */
@@ -174,7 +183,12 @@ export class ReportTracker {
     const { registry, writer, updated } = this.#deps;
     const profile = registry.host(key)?.profile;
     if (profile === undefined) return;
-    registry.setProfile(key, { ...profile, sender });
+    registry.setProfile(
+      key,
+      changedProfile(profile, (draft) => {
+        draft.sender = sender;
+      }),
+    );
     writer.touched(key);
     updated(key);
     this.#hasSenderNews = true;
@@ -186,7 +200,12 @@ export class ReportTracker {
     const profile = registry.host(key)?.profile;
     if (profile?.kind === "instance") ended(key);
     if (profile?.kind !== "sender") return;
-    registry.setProfile(key, { ...profile, firstReportMs: undefined });
+    registry.setProfile(
+      key,
+      changedProfile(profile, (draft) => {
+        draft.firstReportMs = undefined;
+      }),
+    );
     writer.touched(key);
   }
 

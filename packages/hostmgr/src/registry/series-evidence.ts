@@ -1,3 +1,5 @@
+import { internLabels } from "./interner.ts";
+
 type Labels = ReadonlyMap<string, string>;
 
 /** A series that identifies a machine. Two different ones at the same time mean that two machines share a host id. */
@@ -12,6 +14,7 @@ export interface MachineIdentity {
 
 /** Every program of a host is expected to report its labels within this many milliseconds. */
 const periodMs = 360_000;
+const sharedStartMs = 10_000;
 /** Boot times that differ by less than this many milliseconds belong to the same machine. */
 const bootToleranceMs = 60_000;
 /** The number of identities that are kept for a host. */
@@ -27,18 +30,31 @@ interface SharedLabels {
 /** Infers a host's labels and identity from its reports, which come from several programs and through several brokers. */
 export class SeriesEvidence {
   readonly #labels = new Map<string, SharedLabels>();
+  readonly #lastEntries = new WeakMap<Labels, SharedLabels>();
   /** The identities of each host, the most recent last. */
   readonly #identities = new Map<string, MachineIdentity[]>();
 
   /** Adds the labels that the series of one report share. @returns those that all recent reports of the host share */
   addLabels(key: string, labels: Labels, nowMs: number): Labels {
     const before = this.#labels.get(key);
-    const after =
-      before === undefined || nowMs - before.startMs >= periodMs
-        ? { startMs: nowMs, current: labels, previous: before?.current }
-        : { ...before, current: intersection(before.current, labels) };
-    this.#labels.set(key, after);
-    return intersection(after.current, after.previous ?? after.current);
+    const isNewPeriod = before === undefined || nowMs - before.startMs >= periodMs;
+    const current = isNewPeriod ? labels : intersection(before.current, labels);
+    const previous = isNewPeriod ? before?.current : before.previous;
+    if (isNewPeriod || current !== before.current)
+      this.#labels.set(
+        key,
+        this.#share({ startMs: isNewPeriod ? nowMs : before.startMs, current, previous }),
+      );
+    return intersection(current, previous ?? current);
+  }
+
+  /** Returns the entry of another host that has the same labels, and whose period began at about the same time. */
+  #share(entry: SharedLabels): SharedLabels {
+    const last = this.#lastEntries.get(entry.current);
+    if (last && last.previous === entry.previous && Math.abs(entry.startMs - last.startMs) < sharedStartMs)
+      return last;
+    this.#lastEntries.set(entry.current, entry);
+    return entry;
   }
 
   /**
@@ -67,5 +83,5 @@ export class SeriesEvidence {
 }
 
 function intersection(a: Labels, b: Labels): Labels {
-  return new Map([...a].filter(([name, value]) => b.get(name) === value));
+  return a === b ? a : internLabels([...a].filter(([name, value]) => b.get(name) === value));
 }

@@ -23,7 +23,8 @@ export const defaultVerdictOptions: VerdictOptions = Object.freeze({
 export interface Verdict {
   readonly state: HostState;
   readonly reason: string;
-  readonly evidence: string;
+  /** Describes the details. It is a function because most verdicts change nothing, and need no text. */
+  readonly evidenceOf: (host: Host) => string;
   /** When the state began. If absent, it begins now. */
   readonly sinceMs?: number;
 }
@@ -43,26 +44,22 @@ export function verdictOn(
   options: VerdictOptions = defaultVerdictOptions,
 ): Verdict {
   // The host was only found by a scan or a beacon, so its health is not tracked.
-  if (!isRegistered(host)) {
-    return host.hostId === undefined
-      ? { state: "discovered", reason: "an address answers", evidence: host.addresses.at(-1) ?? "" }
-      : { state: "identified", reason: "an agent said who it is", evidence: host.agentVersion ?? "" };
-  }
+  if (!isRegistered(host)) return host.hostId === undefined ? discovered : identified;
   const reports = byReports(host);
   const isSilent = reports?.state === "down";
   const worst =
     (isSilent ? reports : worseOf(worseOf(byChecks(host), byHeartbeat(host, nowMs, options)), reports)) ??
-    ({ state: "registered", reason: "nothing is known of its health", evidence: "" } satisfies Verdict);
+    registered;
   if (worst.state !== "down") return worst;
   if (!mayFall && host.state !== "down") {
     const reason = isSilent ? reportReasons.late : `${worst.reason}; not confirmed`;
-    return { state: "suspect", reason, evidence: worst.evidence };
+    return { state: "suspect", reason, evidenceOf: worst.evidenceOf };
   }
   const isExpected = host.sources.has("file") || host.sources.has("api");
   // Count from the transition, because `sinceMs` of a silent host is its last known report, which may be much earlier.
   const downMs = isSilent ? (host.transitions.at(-1)?.atMs ?? host.sinceMs) : host.sinceMs;
   if (host.state === "down" && !isExpected && nowMs - downMs >= options.forgetAfterMs) {
-    return { state: "forgotten", reason: "down for long", evidence: worst.evidence };
+    return { state: "forgotten", reason: "down for long", evidenceOf: worst.evidenceOf };
   }
   return worst;
 }
@@ -80,9 +77,6 @@ function worseOf(a: Verdict | undefined, b: Verdict | undefined): Verdict | unde
   return isWorse(b.state, a.state) ? b : a;
 }
 
-const allPass: Verdict = Object.freeze({ state: "healthy", reason: "all checks pass", evidence: "" });
-const beats: Verdict = Object.freeze({ state: "healthy", reason: "its heartbeat comes", evidence: "" });
-
 /** The reasons for states that reports decide. They are stored in replicated records and compared, so they must not change. */
 export const reportReasons = {
   regular: "its reports come",
@@ -96,22 +90,46 @@ export const reportReasons = {
 
 export const failedCheckReason = "a check fails";
 
-function byReports({ reporting, profile, lastHeartbeatMs = 0 }: Host): Verdict | undefined {
+function verdict(state: HostState, reason: string, evidenceOf: Verdict["evidenceOf"] = () => ""): Verdict {
+  return { state, reason, evidenceOf };
+}
+
+const discovered = verdict("discovered", "an address answers", ({ addresses }) => addresses.at(-1) ?? "");
+const identified = verdict("identified", "an agent said who it is", ({ agentVersion = "" }) => agentVersion);
+const registered = verdict("registered", "nothing is known of its health");
+const allPass = verdict("healthy", "all checks pass");
+const beats = verdict("healthy", "its heartbeat comes");
+const beatsMissing = verdict("degraded", "it sends reports, but no heartbeats", heartbeatEvidence);
+const beatLate = verdict("suspect", "its heartbeat is late", heartbeatEvidence);
+const beatOverdue = verdict("down", "its heartbeat is overdue", heartbeatEvidence);
+const reportsRegular = verdict("healthy", reportReasons.regular);
+const reportsBehind = verdict("degraded", reportReasons.behind, behindEvidence);
+const reportsMissing = verdict("degraded", reportReasons.missing, reportEvidence);
+const reportsLate = verdict("suspect", reportReasons.late, reportEvidence);
+
+function byReports({ reporting, lastHeartbeatMs = 0 }: Host): Verdict | undefined {
   if (reporting === undefined) return undefined;
   const { is, lastMs, intervalMs, behindMs } = reporting;
-  if (is === "regular" && behindMs !== undefined) {
-    const evidence = `its samples are ${Math.round(behindMs / 60_000)} minutes old when they arrive: check the clock and the queue of its sender`;
-    return { state: "degraded", reason: reportReasons.behind, evidence };
-  }
-  if (is === "regular") return { state: "healthy", reason: reportReasons.regular, evidence: "" };
+  if (is === "regular") return behindMs === undefined ? reportsRegular : reportsBehind;
+  if (is === "late") return reportsLate;
+  // A heartbeat that arrived after the next report was due shows that the host is alive.
+  if (lastHeartbeatMs > lastMs + (intervalMs ?? 0)) return reportsMissing;
+  return { state: "down", reason: reportReasons.silent, evidenceOf: reportEvidence, sinceMs: lastMs };
+}
+
+function behindEvidence({ reporting }: Host): string {
+  return `its samples are ${Math.round(reporting!.behindMs! / 60_000)} minutes old when they arrive: check the clock and the queue of its sender`;
+}
+
+function reportEvidence({ reporting, profile }: Host): string {
+  const { lastMs, intervalMs } = reporting!;
   const usual = intervalMs === undefined ? "" : `, usually every ${secondsOf(intervalMs)} s`;
   const through = profile?.sender === undefined ? "" : `, through ${profile.sender.name}`;
-  const evidence = `no report since ${new Date(lastMs).toISOString()}${usual}${through}`;
-  if (is === "late") return { state: "suspect", reason: reportReasons.late, evidence };
-  // A heartbeat that arrived after the next report was due shows that the host is alive.
-  if (lastHeartbeatMs > lastMs + (intervalMs ?? 0))
-    return { state: "degraded", reason: reportReasons.missing, evidence };
-  return { state: "down", reason: reportReasons.silent, evidence, sinceMs: lastMs };
+  return `no report since ${new Date(lastMs).toISOString()}${usual}${through}`;
+}
+
+function heartbeatEvidence({ lastHeartbeatMs }: Host): string {
+  return `no heartbeat since ${new Date(lastHeartbeatMs!).toISOString()}`;
 }
 
 function secondsOf(lengthMs: number): number {
@@ -120,17 +138,17 @@ function secondsOf(lengthMs: number): number {
 
 /** Whether the host is watched: it reports, is listed or is registered. A scan that finds it is not enough. */
 function isRegistered({ sources }: Host): boolean {
-  return sources.has("file") || sources.has("api") || sources.has("report");
+  return sources.has("report") || sources.has("file") || sources.has("api");
 }
 
 function byChecks({ checks }: Host): Verdict | undefined {
-  const status = worstStatus(checks.values());
+  const status = checks.size === 0 ? undefined : worstStatus(checks.values());
   if (status === undefined) return undefined;
   if (status === "passing") return allPass;
   const evidence = [...checks.values()].find((check) => check.status === status)?.last?.output ?? "";
   return status === "critical"
-    ? { state: "down", reason: failedCheckReason, evidence }
-    : { state: "degraded", reason: "a check warns", evidence };
+    ? verdict("down", failedCheckReason, () => evidence)
+    : verdict("degraded", "a check warns", () => evidence);
 }
 
 function byHeartbeat(
@@ -143,15 +161,12 @@ function byHeartbeat(
   const silentMs = nowMs - lastHeartbeatMs;
   const isOverdue = silentMs >= heartbeatMs * heartbeatsMissedMax;
   if (!isOverdue && silentMs <= heartbeatMs * lateAfterIntervals) return beats;
-  const evidence = `no heartbeat since ${new Date(lastHeartbeatMs).toISOString()}`;
   // A report that arrived after the next heartbeat was due shows that the host is alive.
   if (
     isOverdue &&
     reporting?.is === "regular" &&
     lastReportMs > lastHeartbeatMs + heartbeatMs * lateAfterIntervals
   )
-    return { state: "degraded", reason: "it sends reports, but no heartbeats", evidence };
-  return isOverdue
-    ? { state: "down", reason: "its heartbeat is overdue", evidence }
-    : { state: "suspect", reason: "its heartbeat is late", evidence };
+    return beatsMissing;
+  return isOverdue ? beatOverdue : beatLate;
 }

@@ -1,5 +1,6 @@
 import { type DoubtOptions, defaultDoubtOptions } from "../decision/broker-condition.ts";
 import { reconnectMs, returnedIntervals } from "../decision/down-decision.ts";
+import { defineNumberRow, NumberTable } from "../number-row.ts";
 import { delayJitterMs, ReportPace } from "./report-pace.ts";
 import { type KnownRhythm, ReportRhythm } from "./report-rhythm.ts";
 import { ShortLivedKinds } from "./short-lived.ts";
@@ -96,6 +97,8 @@ const lostIntervals = 1.5;
 const allowanceMsMax = 300_000;
 /** How long other brokers may take to notice a takeover, and repeat their last reports for the new owner, in milliseconds. */
 const repeatMs = 1_000;
+/** The pause after a scan, in milliseconds. It limits the CPU time of scans in a large fleet, and is shorter than `scanMs` in others. */
+const restMs = { perHost: 0.004, perOverdue: 0.01 } as const;
 
 export interface ReportDeadlinesDeps {
   readonly mayEnd: MayEnd;
@@ -126,11 +129,15 @@ export interface Expectation {
 export class ReportDeadlines {
   #options: SilenceOptions;
   readonly #deps: ReportDeadlinesDeps;
-  readonly #hosts = new Map<string, TrackedHost>();
+  readonly #hosts = new TrackedHosts();
+  readonly #host = new TrackedHost(this.#hosts);
+  /** The methods that only read have their own cursor, because dependencies call them during a scan. */
+  readonly #read = new TrackedHost(this.#hosts);
   readonly #shortLived = new ShortLivedKinds();
   #scannedMs: number;
   /** The earliest time at which any host can change its state. Earlier scans return at once. */
   #dueMs = Number.NEGATIVE_INFINITY;
+  #restUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(nowMs: number, options: SilenceOptions, deps: ReportDeadlinesDeps) {
     this.#scannedMs = nowMs;
@@ -145,27 +152,27 @@ export class ReportDeadlines {
 
   /** The number of tracked hosts. */
   get size(): number {
-    return this.#hosts.size;
+    return this.#hosts.indexes.size;
   }
 
   /** Returns a host's reporting state; undefined if it has not reported often enough for its interval to be known. */
   reporting(key: string): Reporting | undefined {
-    const host = this.#hosts.get(key);
+    const host = this.#read.find(key);
     if (host?.isKnown !== true) return undefined;
     const { is, lastMs, intervalMs, behindMs } = host;
-    return { is, lastMs, intervalMs, ...(behindMs !== undefined && { behindMs }) };
+    return behindMs === undefined ? { is, lastMs, intervalMs } : { is, lastMs, intervalMs, behindMs };
   }
 
   /** Returns a host's usual rhythm; undefined while it is not known. */
   rhythm(key: string): KeptRhythm | undefined {
-    const host = this.#hosts.get(key);
+    const host = this.#read.find(key);
     if (host?.intervalMs === undefined) return undefined;
     return { intervalMs: host.intervalMs, silentAfterMs: host.usualSilentAfterMs, lastMs: host.lastMs };
   }
 
   /** The rhythms that are known, by key. */
   *rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
-    for (const key of this.#hosts.keys()) {
+    for (const key of this.#hosts.indexes.keys()) {
       const rhythm = this.rhythm(key);
       if (rhythm !== undefined) yield [key, rhythm];
     }
@@ -174,7 +181,7 @@ export class ReportDeadlines {
   /** Counts a report. O(1). @returns whether the host's {@link reporting} has changed in more than its times */
   heard(key: string, report: HeardReport): boolean {
     const { atMs, delayMs = 0, known, isLast = false } = report;
-    const host = this.#hosts.get(key);
+    const host = this.#host.find(key);
     const timestampMs = atMs - delayMs;
     if (isLast) {
       // Imported history may contain end markers from long ago, which must not end a host that is reporting now.
@@ -185,10 +192,10 @@ export class ReportDeadlines {
     }
     if (host === undefined) {
       if (delayMs > freshMs) return false;
-      const rhythm = new ReportRhythm(atMs, delayMs, known);
-      const heard = new TrackedHost(rhythm, atMs, false);
+      const heard = this.#host.add(key, atMs);
+      heard.rhythm.restart(atMs, delayMs, known);
       heard.timestampMs = timestampMs;
-      this.#hosts.set(key, heard);
+      heard.updateDeadlines();
       this.#dueMs = Math.min(this.#dueMs, heard.lateMs);
       return heard.isKnown;
     }
@@ -236,7 +243,7 @@ export class ReportDeadlines {
     // The host was wrongly taken for silent, so its saved interval no longer applies.
     if (isDown && !host.isExpected && !isGapSkipped) host.former = undefined;
     if (host.isExpected || (known !== undefined && host.rhythm.intervalMs === undefined))
-      host.rhythm = new ReportRhythm(atMs, delayMs, known, host.former?.intervalMs);
+      host.rhythm.restart(atMs, delayMs, known, host.former?.intervalMs);
     else if (isGapSkipped) host.rhythm.skipTo(atMs, delayMs);
     else host.rhythm.heard(atMs, delayMs);
     if (atMs > host.lastMs) host.lastMs = atMs;
@@ -257,12 +264,14 @@ export class ReportDeadlines {
     { lastMs, is, former, isLastKnown, ownerLostMs }: Expectation,
     nowMs: number = this.#scannedMs,
   ): void {
-    const known = this.#hosts.get(key);
+    const known = this.#host.find(key);
     if (known !== undefined) {
       known.isSettled = true;
       return;
     }
-    const host = new TrackedHost(new ReportRhythm(nowMs), lastMs, true);
+    const host = this.#host.add(key, lastMs);
+    host.rhythm.restart(nowMs);
+    host.isSettled = true;
     host.is = is;
     host.isExpected = true;
     host.former = former;
@@ -271,7 +280,6 @@ export class ReportDeadlines {
     else if (ownerLostMs !== undefined && former !== undefined)
       host.lateMs = Math.min(host.lateMs, Math.max(ownerLostMs + former.intervalMs, nowMs) + repeatMs);
     this.#dueMs = Math.min(this.#dueMs, host.lateMs);
-    this.#hosts.set(key, host);
   }
 
   forget(key: string): void {
@@ -284,13 +292,16 @@ export class ReportDeadlines {
     const knownMs = nowMs - this.#options.newsDelayMs;
     const changed: string[] = [];
     const ended: string[] = [];
-    if (knownMs < this.#dueMs) return { changed, ended };
+    if (knownMs < this.#dueMs || nowMs < this.#restUntilMs) return { changed, ended };
     this.#dueMs = Number.POSITIVE_INFINITY;
     const away: string[] = [];
     const lapsed: string[] = [];
-    for (const [key, host] of this.#hosts) {
+    let overdue = 0;
+    for (const [key, index] of this.#hosts.indexes) {
+      const host = this.#host.moveTo(index);
       this.#dueMs = Math.min(this.#dueMs, host.dueMs);
       if (knownMs < host.lateMs) continue;
+      if (host.is !== "silent") overdue++;
       if (host.is === "regular" && !host.hasEnded && this.#deps.isQueued?.(key) === true) continue;
       if (host.is === "silent") {
         // The end marker may arrive after the host was already marked as silent.
@@ -305,7 +316,8 @@ export class ReportDeadlines {
         changed.push(key);
       }
     }
-    if (away.length > 0) ended.push(...this.#shortLived.learn(away));
+    this.#restUntilMs = nowMs + Math.floor(overdue * restMs.perOverdue + this.size * restMs.perHost);
+    for (const key of this.#shortLived.learn(away)) ended.push(key);
     for (const key of [...ended, ...lapsed]) this.#hosts.delete(key);
     return { changed, ended, lapsed };
   }
@@ -324,39 +336,108 @@ export class ReportDeadlines {
   }
 }
 
-/** The tracking state of one reporting host. */
-class TrackedHost {
-  is: Reporting["is"] = "regular";
-  rhythm: ReportRhythm;
-  /** When its last report arrived, by the monotonic clock. */
-  lastMs: number;
-  /** The timestamp of its last report, by the monotonic clock. */
-  timestampMs: number;
-  /** Whether the host has reported for long enough not to count as short-lived. */
-  isSettled: boolean;
-  /** The timestamp of the report that announced the end; infinite while there is none. */
-  endMs: number = Number.POSITIVE_INFINITY;
-  /** Whether the host was taken over by `expect`, and has not reported since. */
-  isExpected = false;
-  /** Whether the gap before the last report may have been an outage that the rhythm cannot recognize. */
-  wasGapDoubtful = false;
-  /** Follows the old reports that have arrived since the last fresh one. */
-  pace: ReportPace | undefined;
-  behindMs: number | undefined;
-  /** Whether an old report has postponed the silence since the last report that counted. */
-  isSilencePostponed = false;
-  former: FormerRhythm | undefined;
-  /** The usual timeout when the interval was last known. It applies while the interval is learned again. */
-  #usualMs: number | undefined;
-  lateMs = 0;
-  silentMs = 0;
+const states: readonly Reporting["is"][] = ["regular", "late", "silent"];
 
-  constructor(rhythm: ReportRhythm, lastMs: number, isSettled: boolean) {
-    this.rhythm = rhythm;
-    this.lastMs = lastMs;
-    this.timestampMs = lastMs;
-    this.isSettled = isSettled;
-    this.updateDeadlines();
+const TrackedRow = defineNumberRow({
+  lateMs: 0,
+  silentMs: 0,
+  /** An index of {@link states}. */
+  state: 0,
+  /** The timestamp of the report that announced the end; infinite while there is none. */
+  endMs: Number.POSITIVE_INFINITY,
+  /** Whether the host has reported for long enough not to count as short-lived. */
+  isSettled: false as boolean,
+  /** When its last report arrived, by the monotonic clock. */
+  lastMs: 0,
+  /** The timestamp of its last report, by the monotonic clock. */
+  timestampMs: 0,
+  /** Whether the host was taken over by `expect`, and has not reported since. */
+  isExpected: false as boolean,
+  /** Whether the gap before the last report may have been an outage that the rhythm cannot recognize. */
+  wasGapDoubtful: false as boolean,
+  /** Whether an old report has postponed the silence since the last report that counted. */
+  isSilencePostponed: false as boolean,
+  behindMs: undefined as number | undefined,
+  /** The usual timeout when the interval was last known. It applies while the interval is learned again. */
+  usualMs: undefined as number | undefined,
+});
+const trackedNumbers = new TrackedRow().numbers;
+
+/** The tracking state of all reporting hosts. A row has the numbers of a `TrackedRow`, followed by those of a rhythm. */
+class TrackedHosts extends NumberTable {
+  /** What only some hosts have, by the index of their row. */
+  readonly paces = new Map<number, ReportPace>();
+  readonly formers = new Map<number, FormerRhythm>();
+
+  constructor() {
+    super([...trackedNumbers, ...new ReportRhythm(0).row.numbers]);
+  }
+
+  override delete(key: string): number | undefined {
+    const index = super.delete(key);
+    if (index !== undefined) for (const map of [this.paces, this.formers]) map.delete(index);
+    return index;
+  }
+}
+
+/** A cursor on the tracking state of one host. */
+class TrackedHost extends TrackedRow {
+  readonly rhythm = new ReportRhythm(0);
+  readonly #hosts: TrackedHosts;
+  #index = 0;
+
+  constructor(hosts: TrackedHosts) {
+    super();
+    this.#hosts = hosts;
+  }
+
+  moveTo(index: number): this {
+    const { row } = this.rhythm;
+    this.#index = index;
+    this.#hosts.move(this, index);
+    row.numbers = this.numbers;
+    row.at = this.at + trackedNumbers.length;
+    return this;
+  }
+
+  find(key: string): this | undefined {
+    const index = this.#hosts.indexes.get(key);
+    return index === undefined ? undefined : this.moveTo(index);
+  }
+
+  /** Moves to a new host. The caller must restart its rhythm, and update its deadlines. */
+  add(key: string, lastMs: number): this {
+    this.moveTo(this.#hosts.add(key));
+    this.lastMs = this.timestampMs = lastMs;
+    return this;
+  }
+
+  get is(): Reporting["is"] {
+    return states[this.state]!;
+  }
+
+  set is(is: Reporting["is"]) {
+    this.state = states.indexOf(is);
+  }
+
+  /** Follows the old reports that have arrived since the last fresh one. */
+  get pace(): ReportPace | undefined {
+    return this.#hosts.paces.get(this.#index);
+  }
+
+  set pace(pace: ReportPace | undefined) {
+    const { paces } = this.#hosts;
+    if (pace !== undefined) paces.set(this.#index, pace);
+    else if (paces.size > 0) paces.delete(this.#index);
+  }
+
+  get former(): FormerRhythm | undefined {
+    return this.#hosts.formers.get(this.#index);
+  }
+
+  set former(former: FormerRhythm | undefined) {
+    if (former === undefined) this.#hosts.formers.delete(this.#index);
+    else this.#hosts.formers.set(this.#index, former);
   }
 
   /** Whether the host's interval is known, or the host is already known to be long-lived. */
@@ -373,8 +454,8 @@ class TrackedHost {
   }
 
   get silentAfterMs(): number {
-    const { rhythm, former } = this;
-    return (rhythm.intervalMs === undefined ? (former ?? rhythm) : rhythm).silentAfterMs;
+    const { rhythm } = this;
+    return (rhythm.intervalMs === undefined ? (this.former ?? rhythm) : rhythm).silentAfterMs;
   }
 
   /** The earliest time at which a scan can change the host's state. */
@@ -405,11 +486,12 @@ class TrackedHost {
     const { lastMs } = this.rhythm;
     const former = this.isExpected ? this.former : undefined;
     const returnedMs = former ? reconnectMs(former.awayMs) + returnedIntervals * former.intervalMs : 0;
-    if (this.intervalMs !== undefined) this.#usualMs = this.usualSilentAfterMs;
-    const usualMs = Math.min(this.#usualMs ?? this.silentAfterMs, this.silentAfterMs);
+    if (this.intervalMs !== undefined) this.usualMs = this.usualSilentAfterMs;
+    const { silentAfterMs } = this;
+    const usualMs = Math.min(this.usualMs ?? silentAfterMs, silentAfterMs);
     this.lateMs = lastMs + Math.max(usualMs * lateShare, Math.min(usualMs, lateMsMin));
     // Allowances do not postpone the lateness, and postpone the silence by a limited time (P10, P11).
-    const allowedMs = Math.min(lastMs + this.silentAfterMs, this.lateMs + allowanceMsMax);
+    const allowedMs = Math.min(lastMs + silentAfterMs, this.lateMs + allowanceMsMax);
     this.silentMs = Math.max(allowedMs, lastMs + usualMs, lastMs + returnedMs);
   }
 }

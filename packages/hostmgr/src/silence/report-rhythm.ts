@@ -1,3 +1,5 @@
+import { defineNumberRow, type NumberRow } from "../number-row.ts";
+
 /** The interval counts as known after 3 gaps between reports, once the host has also reported for 2 intervals. */
 const gapsMin = 3;
 const knownIntervals = 2;
@@ -46,6 +48,27 @@ export interface KnownRhythm {
   readonly ageMs: number;
 }
 
+const RhythmRow = defineNumberRow({
+  firstMs: 0,
+  lastMs: 0,
+  /** The learned interval; 0 before the first gap. */
+  intervalMs: 0,
+  deviation: 0,
+  weight: 0,
+  gaps: 0,
+  /** The count and total length of the current run of gaps that are similar to each other but not to the interval. */
+  runGaps: 0,
+  runMs: 0,
+  /** The length of the last gap that counted as silence, and when it ended. */
+  silentGapMs: 0,
+  returnedMs: 0,
+  /** The interval that the host has last kept for {@link establishedAfterMs} without an outage; 0 if there is none. */
+  establishedMs: 0,
+  /** The usual time from a report's timestamp to its arrival. It includes the clock offset between host and broker. */
+  delayMs: 0,
+  lastDelayMs: 0,
+});
+
 /**
  * Learns how often a host reports. It takes O(1) time for each report, and a few numbers of memory.
  *
@@ -55,88 +78,90 @@ export interface KnownRhythm {
  * differ from the average replaces it at once.
  */
 export class ReportRhythm {
-  #firstMs = 0;
-  #lastMs = 0;
-  /** The learned interval; 0 before the first gap. */
-  #intervalMs = 0;
-  #deviation = 0;
-  #weight = 0;
-  #gaps = 0;
-  /** The count and total length of the current run of gaps that are similar to each other but not to the interval. */
-  #runGaps = 0;
-  #runMs = 0;
-  /** The length of the last gap that counted as silence, and when it ended. */
-  #silentGapMs = 0;
-  #returnedMs = Number.NEGATIVE_INFINITY;
-  /** The interval that the host has last kept for {@link establishedAfterMs} without an outage; 0 if there is none. */
-  #establishedMs: number;
-  /** The usual time from a report's timestamp to its arrival. It includes the clock offset between host and broker. */
-  #delayMs: number;
-  #lastDelayMs: number;
+  readonly #row = new RhythmRow();
+
+  constructor(atMs: number, delayMs = 0, known?: KnownRhythm) {
+    this.restart(atMs, delayMs, known);
+  }
+
+  /** Where the rhythm keeps its numbers. Moving this row lets one object serve the hosts of a table. */
+  get row(): NumberRow {
+    return this.#row;
+  }
 
   /**
+   * Forgets all that was learned, and begins with a report.
+   *
    * @param known - the interval that another broker has learned
    * @param formerMs - the host's interval before this broker began to watch it
    */
-  constructor(atMs: number, delayMs = 0, known?: KnownRhythm, formerMs = 0) {
-    this.#establishedMs = formerMs;
-    this.#firstMs = atMs - (known?.ageMs ?? 0);
-    this.#lastMs = atMs;
-    this.#delayMs = delayMs;
-    this.#lastDelayMs = delayMs;
-    if (known === undefined) return;
-    this.#intervalMs = known.intervalMs;
-    this.#weight = gapsMin;
-    this.#gaps = gapsMin;
+  restart(atMs: number, delayMs = 0, known?: KnownRhythm, formerMs = 0): void {
+    const row = this.#row;
+    row.establishedMs = formerMs;
+    row.firstMs = atMs - (known?.ageMs ?? 0);
+    row.lastMs = atMs;
+    row.delayMs = row.lastDelayMs = delayMs;
+    row.intervalMs = known?.intervalMs ?? 0;
+    row.weight = row.gaps = known === undefined ? 0 : gapsMin;
+    row.deviation = row.runGaps = row.runMs = row.silentGapMs = 0;
+    row.returnedMs = Number.NEGATIVE_INFINITY;
   }
 
   /** When the last report arrived. */
   get lastMs(): number {
-    return this.#lastMs;
+    return this.#row.lastMs;
+  }
+
+  /** The time from the timestamp of the last report to its arrival. */
+  get lastDelayMs(): number {
+    return this.#row.lastDelayMs;
   }
 
   /** The time from the first report to the last one. */
   get ageMs(): number {
-    return this.#lastMs - this.#firstMs;
+    return this.#row.lastMs - this.#row.firstMs;
   }
 
   /** The usual time between two reports; undefined until it is known. */
   get intervalMs(): number | undefined {
-    return this.#isKnown ? this.#intervalMs : undefined;
+    return this.#isKnown ? this.#row.intervalMs : undefined;
   }
 
   /** Whether the interval is known. That needs elapsed time as well as gaps, because a burst of reports reveals no interval. */
   get #isKnown(): boolean {
-    return this.#gaps >= gapsMin && this.ageMs >= knownIntervals * Math.max(this.#intervalMs, intervalMsMin);
+    return (
+      this.#row.gaps >= gapsMin &&
+      this.ageMs >= knownIntervals * Math.max(this.#row.intervalMs, intervalMsMin)
+    );
   }
 
   /** How long the host may go without a report before it counts as silent. */
   get silentAfterMs(): number {
     // After a long gap, allow another one like it, because the host may have switched to a longer interval.
-    const hasJustReturned = this.#lastMs === this.#returnedMs;
-    const allowanceMs = hasJustReturned ? this.#silentGapMs * silentIntervalsMin : 0;
+    const hasJustReturned = this.#row.lastMs === this.#row.returnedMs;
+    const allowanceMs = hasJustReturned ? this.#row.silentGapMs * silentIntervalsMin : 0;
     return Math.max(this.usualSilentAfterMs, Math.min(unknownSilentMs, allowanceMs));
   }
 
   /** Like {@link silentAfterMs}, but without the allowance for the first report after a long gap. */
   get usualSilentAfterMs(): number {
     if (!this.#isKnown) return unknownSilentMs;
-    const intervalMs = Math.max(this.#intervalMs, intervalMsMin);
-    if (this.#deviation > deviationMax) return intervalMs * irregularIntervals;
-    const usualMs = intervalMs * Math.max(silentIntervalsMin, 2 + 3 * this.#deviation);
+    const intervalMs = Math.max(this.#row.intervalMs, intervalMsMin);
+    if (this.#row.deviation > deviationMax) return intervalMs * irregularIntervals;
+    const usualMs = intervalMs * Math.max(silentIntervalsMin, 2 + 3 * this.#row.deviation);
     return Math.max(usualMs, intervalMs * silentIntervalsMax - scanMs);
   }
 
   /** Counts a report whose gap is not known, and learns nothing from it. */
   skipTo(atMs: number, delayMs = 0): void {
-    this.#lastMs = Math.max(this.#lastMs, atMs);
-    this.#lastDelayMs = delayMs;
+    this.#row.lastMs = Math.max(this.#row.lastMs, atMs);
+    this.#row.lastDelayMs = delayMs;
   }
 
   /** Like {@link skipTo}, after a step of the host's clock. The new delay is the usual one from now on, and not that of a backlog. */
   rebase(atMs: number, delayMs: number): void {
     this.skipTo(atMs, delayMs);
-    this.#delayMs = delayMs;
+    this.#row.delayMs = delayMs;
   }
 
   /**
@@ -146,39 +171,40 @@ export class ReportRhythm {
    * @param delayMs - the time since its timestamp
    */
   heard(atMs: number, delayMs = 0): void {
-    const gapMs = atMs - this.#lastMs;
+    const row = this.#row;
+    const gapMs = atMs - row.lastMs;
     if (gapMs < 0) return;
-    const isBacklog = delayMs - this.#delayMs > 2 * Math.max(gapMs, this.#intervalMs) + backlogMs;
-    this.#delayMs = Math.min(delayMs, this.#delayMs + Math.min(gapMs, this.#intervalMs) * delayDrift);
+    const isBacklog = delayMs - row.delayMs > 2 * Math.max(gapMs, row.intervalMs) + backlogMs;
+    row.delayMs = Math.min(delayMs, row.delayMs + Math.min(gapMs, row.intervalMs) * delayDrift);
     const wasSilent = gapMs > this.silentAfterMs;
-    const presentMs = this.#lastMs - this.#returnedMs;
+    const presentMs = row.lastMs - row.returnedMs;
     if (this.#isKnown && Math.min(presentMs, this.ageMs) >= establishedAfterMs)
-      this.#establishedMs = this.#intervalMs;
-    const isRepeated = presentMs < Math.min(gapMs, this.#silentGapMs) / 2;
+      row.establishedMs = row.intervalMs;
+    const isRepeated = presentMs < Math.min(gapMs, row.silentGapMs) / 2;
     // The time from the last timestamp to this one.
-    const advanceMs = gapMs + this.#lastDelayMs - delayMs;
-    this.#lastMs = atMs;
-    this.#lastDelayMs = delayMs;
+    const advanceMs = gapMs + row.lastDelayMs - delayMs;
+    row.lastMs = atMs;
+    row.lastDelayMs = delayMs;
     // The first reports have no usual delay to compare with, so a backlog is also detected by its fast-advancing timestamps.
     const isCatchingUp = advanceMs > 2 * gapMs + catchingUpMs;
     if (isBacklog || isCatchingUp || gapMs === 0 || advanceMs <= 0) return;
     if (wasSilent) {
-      this.#silentGapMs = gapMs;
-      this.#returnedMs = atMs;
+      row.silentGapMs = gapMs;
+      row.returnedMs = atMs;
       // A single outage counts only towards a run. Two in close succession indicate a longer interval, so learning starts again.
       if (!isRepeated) {
         this.#followRun(gapMs);
         return;
       }
-      this.#weight = 0;
-      this.#gaps = 0;
+      row.weight = 0;
+      row.gaps = 0;
     }
     const stepMs = gapMs < 2 * advanceMs && advanceMs < 2 * gapMs ? advanceMs : gapMs;
     // If the host returns to its established interval, the long gaps were outages after all.
-    if (this.#gaps < gapsMin && this.#silentGapMs > 0 && areAlike(stepMs, this.#establishedMs)) {
-      this.#intervalMs = this.#establishedMs;
-      this.#deviation = 0;
-      this.#weight = this.#gaps = gapsMin;
+    if (row.gaps < gapsMin && row.silentGapMs > 0 && areAlike(stepMs, row.establishedMs)) {
+      row.intervalMs = row.establishedMs;
+      row.deviation = 0;
+      row.weight = row.gaps = gapsMin;
     }
     this.#learn(stepMs);
     this.#followRun(stepMs);
@@ -189,37 +215,39 @@ export class ReportRhythm {
    * bursts.
    */
   #followRun(gapMs: number): void {
-    const continues = this.#runGaps > 0 && areAlike(gapMs, this.#runMs / this.#runGaps);
+    const row = this.#row;
+    const continues = row.runGaps > 0 && areAlike(gapMs, row.runMs / row.runGaps);
     if (!continues) {
-      this.#runGaps = 0;
-      this.#runMs = 0;
+      row.runGaps = 0;
+      row.runMs = 0;
     }
-    if (!continues && areAlike(gapMs, this.#intervalMs)) return;
-    this.#runGaps++;
-    this.#runMs += gapMs;
-    if (this.#runGaps < runGapsMin || this.#runMs < runIntervalsMin * this.#intervalMs) return;
-    this.#intervalMs = this.#runMs / this.#runGaps;
-    this.#deviation = 0;
-    this.#weight = Math.min(memory, this.#runGaps);
-    this.#runGaps = 0;
+    if (!continues && areAlike(gapMs, row.intervalMs)) return;
+    row.runGaps++;
+    row.runMs += gapMs;
+    if (row.runGaps < runGapsMin || row.runMs < runIntervalsMin * row.intervalMs) return;
+    row.intervalMs = row.runMs / row.runGaps;
+    row.deviation = 0;
+    row.weight = Math.min(memory, row.runGaps);
+    row.runGaps = 0;
   }
 
   #learn(gapMs: number): void {
-    this.#gaps = Math.min(this.#gaps + 1, gapsMin);
-    const weight = gapMs / this.#intervalMs;
+    const row = this.#row;
+    row.gaps = Math.min(row.gaps + 1, gapsMin);
+    const weight = gapMs / row.intervalMs;
     // If one gap is much longer than all earlier ones together, those came from a backlog. Start again from this gap.
-    if (this.#weight === 0 || weight > 2 * this.#weight) {
-      this.#intervalMs = gapMs;
-      this.#deviation = 0;
-      this.#weight = 1;
+    if (row.weight === 0 || weight > 2 * row.weight) {
+      row.intervalMs = gapMs;
+      row.deviation = 0;
+      row.weight = 1;
       return;
     }
-    const share = weight / (this.#weight + weight);
+    const share = weight / (row.weight + weight);
     const difference = Math.log(weight);
-    const isLost = weight > lostIntervals && this.#weight > gapsMin && this.#deviation < regularDeviation;
-    if (!isLost) this.#intervalMs *= Math.exp(share * difference);
-    this.#deviation += share * (Math.abs(difference) - this.#deviation);
-    this.#weight = Math.min(memory, this.#weight + weight);
+    const isLost = weight > lostIntervals && row.weight > gapsMin && row.deviation < regularDeviation;
+    if (!isLost) row.intervalMs *= Math.exp(share * difference);
+    row.deviation += share * (Math.abs(difference) - row.deviation);
+    row.weight = Math.min(memory, row.weight + weight);
   }
 }
 

@@ -74,8 +74,10 @@ const lagIntervalsMin = 0.3;
 const farBehindMs = 60_000;
 /** The progress of a working sender advances by at most one interval of its hosts at a time. */
 const stepIntervalsMax = 1.05;
-/** The time between two polls, in milliseconds: at least `least`, and `perHost` for each host. */
-const pollMs = { least: 500, perHost: 0.2 } as const;
+/** The time between two polls, in milliseconds: at least `least`, `perHost` for each question, and `perWait` for each host that waits. */
+const pollMs = { least: 500, perHost: 0.2, perWait: 0.005 } as const;
+/** Further hosts take turns, because a broker answers the questions of a poll without a pause. */
+const questionsMax = 5_000;
 
 /**
  * Follows the senders of the hosts whose reports are missing. It asks for their progress only while there are such hosts, so a healthy
@@ -119,6 +121,7 @@ export class SenderWaits {
     if (now() < this.#nextPollMs) return;
     const asked: [SenderQuestion, Wait][] = [];
     for (const [key, wait] of this.#waits) {
+      if (asked.length === questionsMax) break;
       const [found, pattern] = [host(key), rhythm(key)];
       const sender = found?.profile?.sender;
       const hasReported = pattern?.lastMs !== wait.lastMs && found?.reporting?.behindMs === undefined;
@@ -129,7 +132,12 @@ export class SenderWaits {
           wait,
         ]);
     }
+    this.#nextPollMs = now() + Math.floor(this.#waits.size * pollMs.perWait);
     if (asked.length === 0) return;
+    for (const [{ key }, wait] of asked.length === questionsMax ? asked : []) {
+      this.#waits.delete(key);
+      this.#waits.set(key, wait);
+    }
     this.#nextPollMs = Number.POSITIVE_INFINITY;
     const responses = await progressOf(asked.map(([question]) => question));
     this.#nextPollMs = now() + Math.max(pollMs.least, asked.length * pollMs.perHost);

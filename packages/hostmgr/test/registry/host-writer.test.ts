@@ -287,3 +287,10 @@ describe("damping", () => {
     expect([damping.isFlapping("a"), damping.calm(21 * minute)]).toEqual([false, []]);
   });
 });
+
+it("writes a large backlog within five minutes", async () => {
+  const { fsm, writer, see } = setUp({ hostsPerWrite: 10 });
+  for (let i = 0; i < 2_000; i++) see(`h${i}`);
+  for (let nowMs = 0; nowMs <= 5 * minute; nowMs += 1_000) await writer.write(nowMs);
+  expect(fsm.size).toBe(2_000);
+});

@@ -182,3 +182,10 @@ describe("the replicated hosts", () => {
     expect([...copy.records()].map(({ key }) => key)).toEqual(["a"]);
   });
 });
+
+it("a command can name the limit of records", () => {
+  const fsm = new HostsFsm();
+  const put = ["a", "b", "c"].map((key) => record(key));
+  expect(apply(fsm, { atMs: 1, put, forget: [], hostsMax: 2 })).toMatchObject([{ changed: 2, full: 1 }]);
+  expect(apply(fsm, { atMs: 2, put, forget: [] })).toMatchObject([{ changed: 3, full: 0 }]);
+});

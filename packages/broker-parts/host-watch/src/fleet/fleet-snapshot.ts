@@ -52,6 +52,8 @@ function fleetColumns(
 ): FleetHosts {
   const reasons = new Dictionary<string>();
   const labelSets = new Dictionary<Host["labels"]>();
+  /** Most hosts share their map of labels with others. */
+  const indexes = new Map<Host["labels"], number>();
   const rows: { readonly host: Host; readonly reason: number; readonly labelSet: number }[] = [];
   const isFirst = ({ state }: Host): boolean => isUnhealthy(state);
   let length = 0;
@@ -59,7 +61,8 @@ function fleetColumns(
     if (length + labelSets.length > lengthMax) break;
     length += host.addresses.reduce((sum, address) => sum + address.length, host.key.length);
     const reason = host.transitions.at(-1)?.reason ?? "";
-    const labelSet = labelSets.indexOf(labelsKey(host.labels), host.labels);
+    const labelSet = indexes.get(host.labels) ?? labelSets.indexOf(labelsKey(host.labels), host.labels);
+    indexes.set(host.labels, labelSet);
     rows.push({ host, reason: reasons.indexOf(reason, reason), labelSet });
   }
   const hosts = rows.map(({ host }) => host);

@@ -74,9 +74,9 @@ export function episodesIn(
   stored: ReadonlyMap<string, readonly StateChange[]>,
   hosts: Iterable<Pick<Host, "key" | "state" | "sinceMs">>,
 ): HostEpisode[] {
-  const present = new Map(
-    Array.from(hosts, ({ key, state, sinceMs }) => [key, { atMs: sinceMs, to: state }]),
-  );
+  const present = new Map<string, StateChange>();
+  for (const { key, state, sinceMs } of hosts)
+    if (isUnhealthy(state) || stored.has(key)) present.set(key, { atMs: sinceMs, to: state });
   return [...new Set([...stored.keys(), ...present.keys()])]
     .flatMap((key) => {
       const changes = (stored.get(key) ?? []).toSorted((a, b) => a.atMs - b.atMs);

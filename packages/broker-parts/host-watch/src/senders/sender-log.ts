@@ -1,6 +1,7 @@
 import type { SenderQuestion } from "@mon/hostmgr/hosts";
 import type { SenderLink } from "@mon/intake";
 import { LRUCache } from "lru-cache";
+import { advanceRoute, Channel, channelHostsMax, gapSteps, type Route, senderNameOf } from "./route.ts";
 
 /** What one broker has seen of a host's sender. Its fields are those of `SenderProgress`, which combines the views of all brokers. */
 export interface SenderView {
@@ -18,115 +19,13 @@ export interface SenderView {
   readonly resumedMs: number;
 }
 
-/** The labels with which senders commonly name themselves. They tell apart senders that have one address. */
-const senderLabels = ["prometheus", "site", "monitor", "cluster"];
-const labelsLengthMax = 200;
-/** How many of its last hosts a channel remembers. */
-const channelHostsMax = 32;
 /** How many witnesses a view names. */
 const namedMax = 3;
 /** A host that was last forwarded this many milliseconds before another is no witness for it. */
 const witnessMs = 600_000;
-/**
- * A lasting delay stops counting as lag. The usual delay grows by this share of the time that the timestamps advance, and adopts a delay
- * that two reports in a row have within `steadyMs`.
- */
-const delayDrift = 0.05;
-const steadyMs = 250;
 /** A lag of less than this many intervals cannot make a report late. */
 const lagIntervalsMin = 0.9;
-/** Timestamps that advance by this many of their usual steps have a gap. */
-const gapSteps = 1.5;
 const never = Number.NEGATIVE_INFINITY;
-
-/** A connection, or a single call: everything that arrives on it comes from one sender. Times are monotonic. */
-class Channel {
-  readonly name: string;
-  link: SenderLink | undefined;
-  arrivalMs: number = never;
-  dueMs: number = never;
-  /** The hosts of its last reports, as a ring. */
-  readonly routes: Route[] = [];
-  #next = 0;
-
-  constructor(name: string) {
-    this.name = name;
-  }
-
-  /** Whether a call seems to be of another sender: it has another name, or its host has the labels of only some of the other hosts. */
-  isForeign(link: SenderLink, route: Route | undefined): boolean {
-    if (link.name !== this.name) return true;
-    if (route?.isWitness !== true) return false;
-    const isAlike = (other: Route): boolean => other.labels === route.labels;
-    const { routes } = this;
-    return (
-      routes.some((other) => other.isWitness && !isAlike(other)) &&
-      routes.some((other) => other !== route && other.isWitness && isAlike(other))
-    );
-  }
-
-  add(route: Route): void {
-    if (this.routes.at(this.#next - 1) === route) return;
-    this.routes[this.#next] = route;
-    this.#next = (this.#next + 1) % channelHostsMax;
-  }
-}
-
-/** How the reports of one host reach this broker. Times are monotonic, except for the timestamp. */
-export class Route {
-  readonly hostId: string;
-  /** Whether the id is that of a real host. Every sender may report a `localhost` or a job of the same name. */
-  isWitness = false;
-  /** The sender's own labels, as they appear in its name. */
-  labels = "";
-  /** The channels of the last two reports, and the host that preceded the last one in its request. */
-  channel: Channel | undefined;
-  previous: Channel | undefined;
-  mate: Route | undefined;
-  timestampMs: number = never;
-  arrivalMs: number = never;
-  dueMs: number = never;
-  /** The due time of the last sign of life, and that of the first report after the last gap. */
-  aliveMs: number = never;
-  resumedMs: number = never;
-  usualDelayMs: number = Number.POSITIVE_INFINITY;
-  usualStepMs = 0;
-
-  constructor(hostId: string) {
-    this.hostId = hostId;
-  }
-
-  get sender(): string {
-    return `${this.channel?.name}${this.labels}`;
-  }
-
-  /** Takes the sender's labels from those that all series of a report share. */
-  sawLabels(shared: ReadonlyMap<string, string>): void {
-    const own = senderLabels.filter((name) => shared.has(name)).map((name) => `${name}=${shared.get(name)}`);
-    this.labels = own.length === 0 ? "" : ` (${own.join(", ").slice(0, labelsLengthMax)})`;
-  }
-
-  /** Records that the last report was a sign of life. */
-  lived(): void {
-    this.aliveMs = this.dueMs;
-  }
-
-  /** Follows a report that is newer than the last. */
-  advance(timestampMs: number, delayMs: number, arrivalMs: number): void {
-    const stepMs = timestampMs - this.timestampMs;
-    const isSteady = Math.abs(arrivalMs - this.arrivalMs - stepMs) < Math.min(steadyMs, delayDrift * stepMs);
-    this.usualDelayMs = isSteady ? delayMs : Math.min(delayMs, this.usualDelayMs + delayDrift * stepMs);
-    this.timestampMs = timestampMs;
-    this.arrivalMs = arrivalMs;
-    this.dueMs = arrivalMs - (delayMs - this.usualDelayMs);
-    if (stepMs <= gapSteps * this.usualStepMs) this.usualStepMs = Math.max(stepMs, 0.95 * this.usualStepMs);
-    else {
-      this.resumedMs = this.dueMs;
-      // One gap must not hide the next, so the usual step follows it slowly.
-      this.usualStepMs = 1.2 * this.usualStepMs || (Number.isFinite(stepMs) ? stepMs : 0);
-    }
-  }
-}
 
 export interface SenderLogDeps {
   /** Milliseconds since the Unix epoch. */
@@ -180,7 +79,7 @@ export class SenderLog {
       channel.routes.length > 0
     )
       return channel;
-    const name = link.name + first.labels;
+    const name = link.name + first.labels.text;
     if (!this.#lone.has(name)) this.#lone.set(name, new Channel(link.name));
     return this.#lone.get(name)!;
   }
@@ -198,7 +97,7 @@ export class SenderLog {
     // A timestamp from the future must not hide the reports that follow it.
     const knownMs = Math.min(timestampMs, atMs);
     if (knownMs <= route.timestampMs) return;
-    route.advance(knownMs, atMs - knownMs, arrivalMs);
+    advanceRoute(route, knownMs, atMs - knownMs, arrivalMs);
     route.previous = route.channel;
     route.channel = channel;
     if (mate !== route) route.mate = mate;
@@ -208,9 +107,10 @@ export class SenderLog {
 
   /** Returns the name of a host's sender; undefined unless that forwards other hosts too. */
   senderOf(route: Route): string | undefined {
-    if (witnessesOf(route).next().done === true) return undefined;
-    this.#named.set(route.sender, route);
-    return route.sender;
+    if (!someWitness(route, () => true)) return undefined;
+    const name = senderNameOf(route);
+    this.#named.set(name, route);
+    return name;
   }
 
   /** Returns what this broker has seen of a host's sender; undefined if it has seen nothing. */
@@ -218,8 +118,8 @@ export class SenderLog {
     const { now, monotonicNow, routeOf } = this.#deps;
     const heard = routeOf(key);
     const own = heard?.channel === undefined ? undefined : heard;
-    const name = own?.sender ?? sender;
-    const hints = hinted.flatMap((id) => routeOf(id) ?? []).filter((route) => route.sender === name);
+    const name = own === undefined ? sender : senderNameOf(own);
+    const hints = hinted.flatMap((id) => routeOf(id) ?? []).filter((route) => senderNameOf(route) === name);
     const first = own ?? hints[0] ?? this.#named.get(sender);
     if (first?.channel === undefined) return undefined;
     const all = withWitnesses([first, ...hints]);
@@ -228,7 +128,9 @@ export class SenderLog {
       ...(first.previous?.name === first.channel.name ? [first.previous] : []),
     ];
     const nowMs = monotonicNow();
-    const ageOf = (times: readonly number[]): number => nowMs - Math.max(...times);
+    const latestOf = <Item>(items: readonly Item[], timeOf: (item: Item) => number): number =>
+      items.reduce((latest, item) => Math.max(latest, timeOf(item)), never);
+    const sources = [...all, ...channels];
     const lagOf = ({ arrivalMs, dueMs }: Route): number => arrivalMs - dueMs;
     const [lagging] = all
       .filter(
@@ -236,16 +138,21 @@ export class SenderLog {
       )
       .sort((a, b) => lagOf(b) - lagOf(a));
     return {
-      sender: first.sender,
-      witnesses: all.flatMap((route) => (route === own ? [] : route.hostId)).slice(0, namedMax),
+      sender: senderNameOf(first),
+      witnesses: all
+        .slice(0, namedMax + 1)
+        .filter((route) => route !== own)
+        .slice(0, namedMax)
+        .map(({ hostId }) => hostId),
       isGuess: own === undefined && hints.length === 0,
-      quietMs: ageOf([...all, ...channels].map(({ arrivalMs }) => arrivalMs)),
-      aheadMs: ageOf([...all, ...channels].map(({ dueMs }) => dueMs)),
+      quietMs: nowMs - latestOf(sources, ({ arrivalMs }) => arrivalMs),
+      aheadMs: nowMs - latestOf(sources, ({ dueMs }) => dueMs),
       laggingMs: lagging === undefined ? 0 : nowMs - lagging.dueMs,
       ownMs: own === undefined || own.aliveMs === never ? undefined : nowMs - own.aliveMs,
-      newestMs: now() - Math.max(...all.map(({ timestampMs }) => timestampMs)),
+      newestMs: now() - latestOf(all, ({ timestampMs }) => timestampMs),
       // A broker that gets only some of the requests cannot rule out a gap.
-      resumedMs: first.usualStepMs > gapSteps * intervalMs ? 0 : ageOf(all.map(({ resumedMs }) => resumedMs)),
+      resumedMs:
+        first.usualStepMs > gapSteps * intervalMs ? 0 : nowMs - latestOf(all, ({ resumedMs }) => resumedMs),
     };
   }
 }
@@ -255,18 +162,30 @@ function withWitnesses(routes: readonly Route[]): Route[] {
   const all = new Set(routes);
   // The loop also visits the routes that it adds.
   for (const route of all) {
-    for (const witness of witnessesOf(route)) all.add(witness);
+    someWitness(route, (witness) => {
+      all.add(witness);
+      return false;
+    });
     if (all.size >= channelHostsMax) break;
   }
   return [...all];
 }
 
-/** Yields the other hosts that have shared a channel with this one, and still come from a sender of the same name. Some come twice. */
-function* witnessesOf(route: Route): Generator<Route> {
-  const { channel, previous, mate, arrivalMs } = route;
-  for (const routes of [mate && [mate], channel?.routes, previous === channel ? [] : previous?.routes])
-    for (const other of routes ?? []) {
-      const isCurrent = other.channel?.name === channel?.name && other.arrivalMs >= arrivalMs - witnessMs;
-      if (other !== route && other.isWitness && isCurrent) yield other;
-    }
+/**
+ * Visits the other hosts that have shared a channel with this one, and still come from a sender of the same name, until `test` accepts
+ * one. Some come twice.
+ */
+function someWitness(route: Route, test: (witness: Route) => boolean): boolean {
+  const { channel, previous, mate } = route;
+  const accepts = (other: Route): boolean =>
+    other !== route &&
+    other.isWitness &&
+    other.channel?.name === channel?.name &&
+    other.arrivalMs >= route.arrivalMs - witnessMs &&
+    test(other);
+  return (
+    (mate !== undefined && accepts(mate)) ||
+    channel?.routes.some(accepts) === true ||
+    (previous !== channel && previous?.routes.some(accepts) === true)
+  );
 }

@@ -1,6 +1,6 @@
 import { InvalidInputError } from "@mon/base/internal";
 import { encodeHostsCommand, type HostRecord, type HostsCommand, HostsFsm } from "@mon/hostmgr/hosts";
-import { decodeHostsCommand } from "@mon/hostmgr/internal";
+import { decodeHostsCommand, RecordTable } from "@mon/hostmgr/internal";
 import type { Collection, SharedPart } from "../part.ts";
 
 export type HostRecords = Pick<HostsFsm, "record" | "records">;
@@ -10,12 +10,15 @@ const hostsPerCommand = 500;
 const hosts: Collection<HostRecords, HostsCommand> = {
   name: "hosts",
   restoredWith: "state",
-  save: (state) => encodeHosts([...state.records()]),
+  save: (state) => encodeHosts(state.records()),
   additions: (saved, state) =>
-    commandsFor(decodeHosts(saved).filter(({ key }) => state.record(key) === undefined)).map((command) => ({
-      items: command.put.map(({ key }) => key),
-      command,
-    })),
+    Array.from(
+      commandsFor(decodeHosts(saved).filter(({ key }) => state.record(key) === undefined)),
+      (command) => ({
+        items: command.put.map(({ key }) => key),
+        command,
+      }),
+    ),
 };
 
 /** The records of hosts. Each line of the file is a command. */
@@ -27,32 +30,22 @@ export const hostsPart: SharedPart<HostsFsm, HostRecords, HostsCommand, readonly
   stateOf: (machine) => machine,
   apply: (state, command) => (state instanceof LocalRecords ? state : new LocalRecords()).apply(command),
   changeOf: ({ put, forget }) => [...put.map(({ key }) => key), ...forget],
-  file: { name: "hosts.jsonl", isJournal: true, encode: (state) => linesOf([...state.records()]), decode },
+  file: { name: "hosts.jsonl", isJournal: true, encode: (state) => linesOf(state.records()), decode },
   collections: [hosts],
   onJoin: "adopt",
 };
 
 /** Unlike {@link HostsFsm}, this ignores the times of commands: there is one writer, whose clock may have been set back. */
-class LocalRecords {
-  readonly #records = new Map<string, HostRecord>();
-
-  record(key: string): HostRecord | undefined {
-    return this.#records.get(key);
-  }
-
-  *records(): Generator<HostRecord, void> {
-    yield* this.#records.values();
-  }
-
+class LocalRecords extends RecordTable {
   apply({ put, forget }: HostsCommand): this {
-    for (const record of put) this.#records.set(record.key, record);
-    for (const key of forget) this.#records.delete(key);
+    for (const record of put) this.set(record, 0);
+    for (const key of forget) this.delete(key);
     return this;
   }
 }
 
 /** Returns the document `hosts`, or undefined without records. */
-export function encodeHosts(records: readonly HostRecord[]): string | undefined {
+export function encodeHosts(records: Iterable<HostRecord>): string | undefined {
   return [...linesOf(records)].join("").trimEnd() || undefined;
 }
 
@@ -83,15 +76,17 @@ function decodeLine(line: string): HostsCommand {
   );
 }
 
-function* linesOf(records: readonly HostRecord[]): Generator<string> {
+function* linesOf(records: Iterable<HostRecord>): Generator<string> {
   for (const command of commandsFor(records)) yield `${Buffer.from(encodeHostsCommand(command))}\n`;
 }
 
 /** With the timestamp 0, a command does not overwrite a host that the cluster has learned of meanwhile. */
-function commandsFor(records: readonly HostRecord[]): HostsCommand[] {
-  return Array.from({ length: Math.ceil(records.length / hostsPerCommand) }, (_, i) => ({
-    atMs: 0,
-    put: records.slice(i * hostsPerCommand, (i + 1) * hostsPerCommand),
-    forget: [],
-  }));
+function* commandsFor(records: Iterable<HostRecord>): Generator<HostsCommand> {
+  let put: HostRecord[] = [];
+  for (const record of records) {
+    if (put.push(record) < hostsPerCommand) continue;
+    yield { atMs: 0, put, forget: [] };
+    put = [];
+  }
+  if (put.length > 0) yield { atMs: 0, put, forget: [] };
 }

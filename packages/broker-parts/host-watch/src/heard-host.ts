@@ -1,0 +1,97 @@
+import { defineNumberRow, type HostKind, type HostOrigin, type ReportRhythm } from "@mon/hostmgr/internal";
+import type { FailedTargets } from "./life-sign.ts";
+import { isLocalName } from "./report-inspection.ts";
+import { type Channel, noLabels, type Route, routeNumbers, type SenderLabels } from "./senders/route.ts";
+
+const never = Number.NEGATIVE_INFINITY;
+
+const HeardRow = defineNumberRow({
+  ...routeNumbers,
+  heardMs: never,
+  seenMs: never,
+  newestTimestampMs: never,
+  /** The start of the current period of inspections, the first signature that was inspected in it, and the last report's layout. */
+  inspectedMs: never,
+  signature: 0,
+  layoutSerial: 0,
+  /** A sum of {@link flags}. */
+  flags: 0,
+});
+
+const flags = { hasLocalName: 1, isInstance: 2, isForwarded: 4, isWitness: 8 } as const;
+
+/** The state that a host needs only if its reports are unusual. */
+class RareState {
+  /** When it was last seen with old, derived or unnamed samples. */
+  notedMs: number = never;
+  /** The latest of the timestamps that arrived after the newest one without exceeding it, and its arrival. */
+  behindTimestampMs: number = never;
+  behindMs: number = never;
+  /** The arrival and the timestamp of the last report that was both old and not the newest. */
+  oldMs: number = never;
+  oldTimestampMs: number = never;
+  failed: FailedTargets | undefined;
+  /** The further signatures that were inspected in the current period. */
+  signatures: readonly number[] = [];
+  identifiedMs: number = never;
+  identifiedReports = 0;
+}
+
+/** The state of a host that reports to this broker. Times are on the monotonic clock, except for report timestamps. */
+export class HeardHost extends HeardRow implements Route {
+  readonly hostId: string;
+  kind: HostKind = "history";
+  origin: HostOrigin | undefined;
+  labels: SenderLabels = noLabels;
+  channel: Channel | undefined;
+  previous: Channel | undefined;
+  mate: Route | undefined;
+  /** Undefined on a standalone broker, where the monitor learns the report interval itself. */
+  rhythm: ReportRhythm | undefined;
+  rare: RareState | undefined;
+
+  constructor(hostId: string) {
+    super();
+    this.hostId = hostId;
+    this.#set(flags.hasLocalName, isLocalName(hostId));
+  }
+
+  /** Returns {@link rare}, which it creates if necessary. */
+  ensureRare(): RareState {
+    this.rare ??= new RareState();
+    return this.rare;
+  }
+
+  get hasLocalName(): boolean {
+    return (this.flags & flags.hasLocalName) !== 0;
+  }
+
+  /** Whether the sender's protocol has identified the host as a process or a pod. */
+  get isInstance(): boolean {
+    return (this.flags & flags.isInstance) !== 0;
+  }
+
+  set isInstance(isSet: boolean) {
+    this.#set(flags.isInstance, isSet);
+  }
+
+  get isForwarded(): boolean {
+    return (this.flags & flags.isForwarded) !== 0;
+  }
+
+  set isForwarded(isSet: boolean) {
+    this.#set(flags.isForwarded, isSet);
+  }
+
+  get isWitness(): boolean {
+    return (this.flags & flags.isWitness) !== 0;
+  }
+
+  set isWitness(isSet: boolean) {
+    this.#set(flags.isWitness, isSet);
+  }
+
+  #set(flag: number, isSet: boolean): void {
+    this.flags = isSet ? this.flags | flag : this.flags & ~flag;
+  }
+}
