@@ -3,6 +3,8 @@
  * those allocations dominate the memory, and each one is a cache miss. A row has the same named fields, but keeps them in an array.
  */
 
+import { HostMap } from "@mon/base/internal";
+
 /** The position of a row's fields. */
 export interface NumberRow {
   numbers: number[];
@@ -67,8 +69,7 @@ const rowsPerPage = 256;
 export class NumberTable {
   readonly #initial: readonly number[];
   readonly #pages: number[][] = [];
-  readonly #indexes = new Map<string, number>();
-  readonly #free: number[] = [];
+  readonly #keys = new HostMap<true>();
 
   /** @param initial - the numbers of a new row */
   constructor(initial: readonly number[]) {
@@ -76,29 +77,24 @@ export class NumberTable {
   }
 
   /** The index of each key's row. The index of a deleted row is reused. */
-  get indexes(): ReadonlyMap<string, number> {
-    return this.#indexes;
+  get keys(): Pick<HostMap<true>, "size" | "indexOf" | "keys" | "forEach"> {
+    return this.#keys;
   }
 
   /** Adds a row for a key that has none. @returns its index */
   add(key: string): number {
     const initial = this.#initial;
-    const index = this.#free.pop() ?? this.#indexes.size;
+    const index = this.#keys.set(key, true);
     if (index === this.#pages.length * rowsPerPage)
       this.#pages.push(new Array<number>(rowsPerPage * initial.length).fill(0.5));
     const page = this.#pages[Math.floor(index / rowsPerPage)]!;
     const at = (index % rowsPerPage) * initial.length;
     for (let i = 0; i < initial.length; i++) page[at + i] = initial[i]!;
-    this.#indexes.set(key, index);
     return index;
   }
 
-  /** @returns the index that the key had */
-  delete(key: string): number | undefined {
-    const index = this.#indexes.get(key);
-    if (index !== undefined) this.#free.push(index);
-    this.#indexes.delete(key);
-    return index;
+  delete(key: string): void {
+    this.#keys.delete(key);
   }
 
   /** Moves `row` to the row with an index. */

@@ -1,3 +1,4 @@
+import { HostMap } from "@mon/base/internal";
 import type { CheckSpec } from "../checks/check-spec.ts";
 import type { CheckState } from "../checks/check-state.ts";
 import type { SecondOpinions } from "../checks/second-opinion.ts";
@@ -60,7 +61,7 @@ const doubtTexts: Readonly<Record<BrokerDoubt, string>> = {
 export class FailingHosts {
   readonly #deps: FailingHostsDeps;
   readonly #alarmHostsMin: number;
-  readonly #failures = new Map<string, HostFailure>();
+  readonly #failures = new HostMap<HostFailure>();
   readonly #census = new CensusKeys();
   /** The hosts that have recently become overdue, and whose silence is explained for now. */
   readonly #exempt = new Set<string>();
@@ -108,12 +109,12 @@ export class FailingHosts {
     );
     const down = new Set<string>();
     this.#doubt = undefined;
-    for (const [key, failure] of this.#failures) {
+    this.#failures.forEach((failure, key) => {
       const decision = decideDown(failure, this.#opinionOn(key, failure), view);
       if (decision === "down") down.add(key);
       else if (decision !== "sender" && failure.sinceMs < (this.#doubt?.sinceMs ?? Number.POSITIVE_INFINITY))
         this.#doubt = { sinceMs: failure.sinceMs, reason: decision };
-    }
+    });
     for (const key of down) this.forget(key);
     return down;
   }
@@ -196,56 +197,56 @@ export class FailingHosts {
   }
 }
 
+const censusFlags = { direct: 1, overdue: 2 } as const;
+
 /** The hosts that a census counts, and those among them that are late or failing. */
 class CensusKeys {
   readonly #all = { standing: 0, overdue: 0 };
   /** Only the hosts that report directly. */
   readonly direct = { standing: 0, overdue: 0 };
-  /** For each counted host, whether it reports directly. */
-  readonly #standing = new Map<string, boolean>();
-  readonly #overdue = new Set<string>();
+  /** For each counted host, a sum of {@link censusFlags}. */
+  readonly #hosts = new HostMap<number>();
 
   isOverdue(key: string): boolean {
-    return this.#overdue.size > 0 && this.#overdue.has(key);
+    return this.#all.overdue > 0 && ((this.#hosts.get(key) ?? 0) & censusFlags.overdue) !== 0;
   }
 
   set(key: string, isDirect: boolean, isOverdue: boolean): void {
-    this.#count(key, -1);
-    this.#standing.set(key, isDirect);
-    include(this.#overdue, key, isOverdue);
-    this.#count(key, 1);
+    this.#replace(key, (isDirect ? censusFlags.direct : 0) | (isOverdue ? censusFlags.overdue : 0));
   }
 
   /** Stops counting a host as overdue. */
   excuse(key: string): void {
-    if (this.isOverdue(key)) this.set(key, this.#standing.get(key)!, false);
+    if (this.isOverdue(key)) this.#replace(key, this.#hosts.get(key)! & ~censusFlags.overdue);
   }
 
   delete(key: string): void {
-    if (!this.#count(key, -1)) return;
-    this.#standing.delete(key);
-    this.#overdue.delete(key);
+    this.#count(this.#hosts.get(key), -1);
+    this.#hosts.delete(key);
   }
 
-  of(failures: ReadonlyMap<string, Failure>, isDirect: boolean): Census {
-    return { ...(isDirect ? this.direct : this.#all), failures: this.#counted(failures, isDirect) };
+  of(failures: HostMap<HostFailure>, isDirect: boolean): Census {
+    const wanted = censusFlags.overdue | (isDirect ? censusFlags.direct : 0);
+    return { ...(isDirect ? this.direct : this.#all), failures: this.#counted(failures, wanted) };
   }
 
-  /** @returns whether the host is counted */
-  #count(key: string, by: 1 | -1): boolean {
-    const isDirect = this.#standing.get(key);
-    if (isDirect === undefined) return false;
-    const overdue = this.isOverdue(key) ? by : 0;
-    for (const counts of isDirect ? [this.#all, this.direct] : [this.#all]) {
+  #replace(key: string, flags: number): void {
+    this.#count(this.#hosts.get(key), -1);
+    this.#hosts.set(key, flags);
+    this.#count(flags, 1);
+  }
+
+  #count(flags: number | undefined, by: 1 | -1): void {
+    if (flags === undefined) return;
+    for (const counts of flags & censusFlags.direct ? [this.#all, this.direct] : [this.#all]) {
       counts.standing += by;
-      counts.overdue += overdue;
+      if (flags & censusFlags.overdue) counts.overdue += by;
     }
-    return true;
   }
 
-  *#counted(failures: ReadonlyMap<string, Failure>, isDirect: boolean): Generator<Failure> {
-    for (const [key, failure] of failures)
-      if (this.#overdue.has(key) && (!isDirect || this.#standing.get(key))) yield failure;
+  *#counted(failures: HostMap<HostFailure>, wanted: number): Generator<Failure> {
+    for (const key of failures.keys())
+      if (((this.#hosts.get(key) ?? 0) & wanted) === wanted) yield failures.get(key)!;
   }
 }
 

@@ -295,7 +295,8 @@ export class HostMonitor {
    * @returns whether this broker watches the host
    */
   reported(key: string, report: HeardReport): boolean {
-    if (!this.isMine(key)) return false;
+    // Only watched hosts are tracked.
+    if (!this.#reports.has(key) && !this.isMine(key)) return false;
     this.#reports.heard(key, report, this.#failing.isOverdue(key));
     return true;
   }
@@ -520,7 +521,7 @@ export class HostMonitor {
   stats(): HostMonitorStats {
     return {
       hosts: this.#registry.size,
-      mine: this.#share.hostKeys.size,
+      mine: this.#share.size,
       unwatched: this.#admission.unwatched,
       checks: this.#scheduler.stats(),
       writer: this.#writer.stats(),
@@ -567,9 +568,10 @@ export class HostMonitor {
     this.#followClock();
     const nowMs = this.#clock.now();
     const atMs = this.#clock.monotonicNow();
-    for (const host of isSweep ? this.#registry.hosts : [])
-      if (this.#needsSweep(host, nowMs) && this.isMine(host.key)) this.#updated.add(host.key);
     const keys = [...this.#updated];
+    if (isSweep)
+      for (const host of this.#registry.hosts)
+        if (this.#needsSweep(host, nowMs) && this.isMine(host.key)) keys.push(host.key);
     this.#updated.clear();
     const down = this.#failing.decide(keys, nowMs, atMs < this.#forcedUntilMs);
     const transitions = this.#registry.judge(nowMs, ({ key }) => down.has(key), [...keys, ...down]);

@@ -1,3 +1,4 @@
+import { HostMap } from "@mon/base/internal";
 import {
   afterResult,
   type CheckResult,
@@ -54,7 +55,7 @@ export class HostRegistry {
   readonly #thresholds: CheckThresholds;
   readonly #hostsMax: number;
   readonly #merged: ((key: string) => void) | undefined;
-  readonly #hosts = new Map<string, Host>();
+  readonly #hosts = new HostMap<Host>();
   /** Keys by address. */
   readonly #byAddress = new Map<string, string>();
   /** The last values of these fields, which the next host shares if its own are equal. */

@@ -1,3 +1,5 @@
+import { HostMap } from "@mon/base/internal";
+
 /** The broker that watches a host: the owner of its key on the ring. */
 export type OwnerOf = (hostKey: string) => string | undefined;
 
@@ -13,7 +15,7 @@ export interface ShareChange {
 export class HostShare {
   readonly #self: string;
   #ownerOf: OwnerOf;
-  readonly #mine = new Set<string>();
+  readonly #mine = new HostMap<true>();
 
   /** @param self - this broker's id on the ring */
   constructor(self: string, ownerOf: OwnerOf) {
@@ -35,14 +37,18 @@ export class HostShare {
     return this.#ownerOf(hostKey);
   }
 
-  get hostKeys(): ReadonlySet<string> {
-    return this.#mine;
+  get size(): number {
+    return this.#mine.size;
+  }
+
+  get hostKeys(): Iterable<string> {
+    return this.#mine.keys();
   }
 
   /** Adds a host. @returns whether this broker watches it from now on */
   add(hostKey: string): boolean {
     if (this.#mine.has(hostKey) || this.#ownerOf(hostKey) !== this.#self) return false;
-    this.#mine.add(hostKey);
+    this.#mine.set(hostKey, true);
     return true;
   }
 
@@ -58,7 +64,7 @@ export class HostShare {
     for (const hostKey of hostKeys) {
       const to = ownerOf(hostKey);
       if (to === this.#self && !this.#mine.has(hostKey)) {
-        this.#mine.add(hostKey);
+        this.#mine.set(hostKey, true);
         gained.push(hostKey);
       } else if (to !== this.#self && this.#mine.delete(hostKey)) {
         lost.push({ hostKey, to });

@@ -74,6 +74,10 @@ export class ReportTracker {
       : this.#senders?.stateOf(key);
   }
 
+  has(key: string): boolean {
+    return this.#deadlines.has(key);
+  }
+
   /** See {@link SilenceOptions.shortLivedMs}. */
   get shortLivedMs(): number {
     return this.#shortLivedMs;

@@ -125,7 +125,8 @@ function reportEvidence({ reporting, profile }: Host): string {
   const { lastMs, intervalMs } = reporting!;
   const usual = intervalMs === undefined ? "" : `, usually every ${secondsOf(intervalMs)} s`;
   const through = profile?.sender === undefined ? "" : `, through ${profile.sender.name}`;
-  return `no report since ${new Date(lastMs).toISOString()}${usual}${through}`;
+  // A template would keep its parts in memory for as long as the transition.
+  return ["no report since ", new Date(lastMs).toISOString(), usual, through].join("");
 }
 
 function heartbeatEvidence({ lastHeartbeatMs }: Host): string {

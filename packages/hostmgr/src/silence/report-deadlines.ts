@@ -152,7 +152,11 @@ export class ReportDeadlines {
 
   /** The number of tracked hosts. */
   get size(): number {
-    return this.#hosts.indexes.size;
+    return this.#hosts.keys.size;
+  }
+
+  has(key: string): boolean {
+    return this.#hosts.keys.indexOf(key) >= 0;
   }
 
   /** Returns a host's reporting state; undefined if it has not reported often enough for its interval to be known. */
@@ -172,7 +176,7 @@ export class ReportDeadlines {
 
   /** The rhythms that are known, by key. */
   *rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
-    for (const key of this.#hosts.indexes.keys()) {
+    for (const key of this.#hosts.keys.keys()) {
       const rhythm = this.rhythm(key);
       if (rhythm !== undefined) yield [key, rhythm];
     }
@@ -297,12 +301,12 @@ export class ReportDeadlines {
     const away: string[] = [];
     const lapsed: string[] = [];
     let overdue = 0;
-    for (const [key, index] of this.#hosts.indexes) {
+    this.#hosts.keys.forEach((_, key, index) => {
       const host = this.#host.moveTo(index);
       this.#dueMs = Math.min(this.#dueMs, host.dueMs);
-      if (knownMs < host.lateMs) continue;
+      if (knownMs < host.lateMs) return;
       if (host.is !== "silent") overdue++;
-      if (host.is === "regular" && !host.hasEnded && this.#deps.isQueued?.(key) === true) continue;
+      if (host.is === "regular" && !host.hasEnded && this.#deps.isQueued?.(key) === true) return;
       if (host.is === "silent") {
         // The end marker may arrive after the host was already marked as silent.
         if (host.hasEnded) ended.push(key);
@@ -315,7 +319,7 @@ export class ReportDeadlines {
         host.is = "late";
         changed.push(key);
       }
-    }
+    });
     this.#restUntilMs = nowMs + Math.floor(overdue * restMs.perOverdue + this.size * restMs.perHost);
     for (const key of this.#shortLived.learn(away)) ended.push(key);
     for (const key of [...ended, ...lapsed]) this.#hosts.delete(key);
@@ -373,10 +377,11 @@ class TrackedHosts extends NumberTable {
     super([...trackedNumbers, ...new ReportRhythm(0).row.numbers]);
   }
 
-  override delete(key: string): number | undefined {
-    const index = super.delete(key);
-    if (index !== undefined) for (const map of [this.paces, this.formers]) map.delete(index);
-    return index;
+  override delete(key: string): void {
+    const index = this.keys.indexOf(key);
+    this.paces.delete(index);
+    this.formers.delete(index);
+    super.delete(key);
   }
 }
 
@@ -401,8 +406,8 @@ class TrackedHost extends TrackedRow {
   }
 
   find(key: string): this | undefined {
-    const index = this.#hosts.indexes.get(key);
-    return index === undefined ? undefined : this.moveTo(index);
+    const index = this.#hosts.keys.indexOf(key);
+    return index < 0 ? undefined : this.moveTo(index);
   }
 
   /** Moves to a new host. The caller must restart its rhythm, and update its deadlines. */

@@ -1,3 +1,4 @@
+import { HostMap } from "@mon/base/internal";
 import type { Host, HostSender } from "../registry/host.ts";
 import { freshMs, type KeptRhythm } from "./report-deadlines.ts";
 
@@ -85,7 +86,9 @@ const questionsMax = 5_000;
  */
 export class SenderWaits {
   readonly #deps: SenderWaitsDeps;
-  readonly #waits = new Map<string, Wait>();
+  readonly #waits = new HostMap<Wait>();
+  /** Where the next poll continues, if the last one has not reached all hosts. */
+  #turn: Iterable<string> | undefined;
   #nextPollMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: SenderWaitsDeps) {
@@ -120,8 +123,9 @@ export class SenderWaits {
     const { now, host, rhythm, progressOf } = this.#deps;
     if (now() < this.#nextPollMs) return;
     const asked: [SenderQuestion, Wait][] = [];
-    for (const [key, wait] of this.#waits) {
-      if (asked.length === questionsMax) break;
+    const turn = this.#turn ?? this.#waits.keys();
+    for (const key of turn) {
+      const wait = this.#waits.get(key)!;
       const [found, pattern] = [host(key), rhythm(key)];
       const sender = found?.profile?.sender;
       const hasReported = pattern?.lastMs !== wait.lastMs && found?.reporting?.behindMs === undefined;
@@ -131,13 +135,11 @@ export class SenderWaits {
           { key, sender: sender.name, intervalMs: pattern.intervalMs, witnesses: wait.witnesses },
           wait,
         ]);
+      if (asked.length === questionsMax) break;
     }
+    this.#turn = asked.length === questionsMax ? turn : undefined;
     this.#nextPollMs = now() + Math.floor(this.#waits.size * pollMs.perWait);
     if (asked.length === 0) return;
-    for (const [{ key }, wait] of asked.length === questionsMax ? asked : []) {
-      this.#waits.delete(key);
-      this.#waits.set(key, wait);
-    }
     this.#nextPollMs = Number.POSITIVE_INFINITY;
     const responses = await progressOf(asked.map(([question]) => question));
     this.#nextPollMs = now() + Math.max(pollMs.least, asked.length * pollMs.perHost);

@@ -30,6 +30,7 @@ export {
   isPlainGrpc,
   writeFrameHead,
 } from "./grpc-frames.ts";
+export { HostMap } from "./host-map.ts";
 export { InvalidInputError, isInvalidDocument } from "./invalid-input.ts";
 export { MessageError, type MessageErrorCode } from "./message-error.ts";
 export { asNewerVersion, isNewerVersion } from "./newer-version.ts";

@@ -1,0 +1,99 @@
+/**
+ * A map by host key that is fast when the same key is used again, or when keys are used in the order in which they were added. A fleet
+ * reports in turn, and is scanned in that order, so both are the rule. A lookup in a `Map` of 100,000 strings misses the CPU's cache several
+ * times, and would cost more than all other work for a report.
+ *
+ * Its order of iteration is undefined. An iteration may miss entries that are added meanwhile.
+ */
+export class HostMap<Value extends NonNullable<unknown>> {
+  readonly #indexes = new Map<string, number>();
+  readonly #keys: (string | undefined)[] = [];
+  readonly #values: (Value | undefined)[] = [];
+  readonly #free: number[] = [];
+  #last = 0;
+
+  get size(): number {
+    return this.#indexes.size;
+  }
+
+  /** Returns the index of a key, or −1. Indexes are dense, and that of a deleted key is reused. */
+  indexOf(key: string): number {
+    const keys = this.#keys;
+    const last = this.#last;
+    if (last < keys.length && keys[last] === key) return last;
+    const index = last + 1 < keys.length && keys[last + 1] === key ? last + 1 : this.#indexes.get(key);
+    if (index === undefined) return -1;
+    this.#last = index;
+    return index;
+  }
+
+  has(key: string): boolean {
+    return this.indexOf(key) >= 0;
+  }
+
+  get(key: string): Value | undefined {
+    const index = this.indexOf(key);
+    return index < 0 ? undefined : this.#values[index];
+  }
+
+  /** @returns the index of the key */
+  set(key: string, value: Value): number {
+    let index = this.indexOf(key);
+    if (index < 0) {
+      index = this.#last = this.#free.pop() ?? this.#keys.length;
+      this.#indexes.set(key, index);
+      this.#keys[index] = key;
+    }
+    this.#values[index] = value;
+    return index;
+  }
+
+  delete(key: string): boolean {
+    const index = this.indexOf(key);
+    if (index < 0) return false;
+    this.#indexes.delete(key);
+    this.#keys[index] = this.#values[index] = undefined;
+    this.#free.push(index);
+    if (this.size > 0) return true;
+    this.#keys.length = this.#values.length = this.#free.length = this.#last = 0;
+    return true;
+  }
+
+  /** Calls a function for each entry. Unlike the iterators, it allocates nothing. */
+  forEach(visit: (value: Value, key: string, index: number) => void): void {
+    const values = this.#values;
+    for (let index = 0; index < values.length; index++) {
+      const value = values[index];
+      if (value !== undefined) visit(value, this.#keys[index]!, index);
+    }
+  }
+
+  keys(): IterableIterator<string> {
+    return new DefinedItems(this.#keys);
+  }
+
+  values(): IterableIterator<Value> {
+    return new DefinedItems(this.#values);
+  }
+}
+
+/** Iterates over an array without its gaps. V8 inlines this into a loop, which it cannot do with a generator. */
+class DefinedItems<Item> implements IterableIterator<Item> {
+  readonly #items: readonly (Item | undefined)[];
+  #next = 0;
+
+  constructor(items: readonly (Item | undefined)[]) {
+    this.#items = items;
+  }
+
+  next(): IteratorResult<Item> {
+    let value: Item | undefined;
+    while (value === undefined && this.#next < this.#items.length) value = this.#items[this.#next++];
+    // The value is undefined exactly when the iteration is done.
+    return { done: value === undefined, value } as IteratorResult<Item>;
+  }
+
+  [Symbol.iterator](): this {
+    return this;
+  }
+}
