@@ -120,7 +120,7 @@ it.runIf(isFull)(
     await using inbox = await AlertInbox.start();
     const env = { NODE_OPTIONS: "--max-old-space-size=256" };
     await using broker = await BrokerProcess.start({ args: inbox.args, preload: inbox.preload, env });
-    const machines = Array.from({ length: 8_000 }, (_, i) => `web-${i}`);
+    const machines = Array.from({ length: 12_000 }, (_, i) => `web-${i}`);
     await forward(broker, machines);
     await inbox.fires("MonHostsUnwatched");
     const { summary } = (await broker.admin.status({})).findings.find(
