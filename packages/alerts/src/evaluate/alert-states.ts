@@ -1,5 +1,5 @@
 import type { AlertingRule } from "../rules/rule.ts";
-import { type Alert, asHeld, asResolved } from "./alert.ts";
+import { type Alert, asHeld, asResolved, noAlerts } from "./alert.ts";
 
 /** One series of an alerting rule's query result, with the rule's labels and annotations expanded. */
 export type Finding = Pick<Alert, "annotations" | "labels" | "value">;
@@ -39,12 +39,12 @@ export class AlertStates {
 
   /** All pending, firing and recently resolved alerts. */
   get alerts(): readonly Alert[] {
-    return [...this.#alerts.values()];
+    return this.#alerts.size === 0 ? noAlerts : [...this.#alerts.values()];
   }
 
   /** The recently resolved alerts that are pending again, and are therefore not in {@link alerts}. */
   get superseded(): readonly Alert[] {
-    return [...this.#superseded.values()];
+    return this.#superseded.size === 0 ? noAlerts : [...this.#superseded.values()];
   }
 
   /** Replaces all alerts with restored or inherited ones. */

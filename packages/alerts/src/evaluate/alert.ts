@@ -57,3 +57,5 @@ export function fingerprintOf(labels: Labels): string {
 export function asResolved(alert: Alert, resolvedAtMs: number): Alert {
   return { ...alert, state: "resolved", keepFiringSinceMs: undefined, resolvedAtMs };
 }
+
+export const noAlerts: readonly Alert[] = [];

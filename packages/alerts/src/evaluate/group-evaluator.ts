@@ -30,7 +30,7 @@ export class GroupEvaluator {
 
   /** All pending, firing and recently resolved alerts of the group. */
   get alerts(): readonly Alert[] {
-    return this.rules.flatMap(({ alerts }) => alerts);
+    return this.#rules.flatMap(({ shownAlerts }) => shownAlerts);
   }
 
   /** The series that the rules have written and not ended. */

@@ -1,7 +1,7 @@
 import type { Labels } from "@mon/promql";
 import type { Rule } from "../rules/rule.ts";
 import type { TemplateSettings } from "../template/alert-template.ts";
-import { type Alert, asHeld } from "./alert.ts";
+import { type Alert, asHeld, noAlerts } from "./alert.ts";
 import { canProduce } from "./rule-identity.ts";
 import type { RuleAnswer, RuleStore } from "./rule-store.ts";
 import { WrittenSeries } from "./written-series.ts";
@@ -75,24 +75,35 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   protected readonly written: WrittenSeries;
   #waitReason: string | undefined;
   #costs: readonly NonNullable<RuleAnswer["cost"]>[] = [];
-  #outcome: Omit<RuleStatus, "alerts" | "rule"> = {
-    health: "unknown",
-    lastError: "",
-    evaluatedAtMs: 0,
-    durationMs: 0,
-  };
+  /** The status without alerts and without a hold, which is that of most rules most of the time. */
+  #outcome: RuleStatus;
 
   constructor(rule: Kind, limit: number, deps: RuleEvaluatorDeps) {
     this.rule = rule;
     this.limit = limit;
     this.deps = deps;
     this.written = new WrittenSeries(deps.store);
+    this.#outcome = {
+      rule,
+      health: "unknown",
+      lastError: "",
+      evaluatedAtMs: 0,
+      durationMs: 0,
+      alerts: noAlerts,
+    };
   }
 
   get status(): RuleStatus {
-    const status = { rule: this.rule, ...this.#outcome, alerts: this.alerts };
+    const alerts = this.shownAlerts;
     const lastError = this.#holdReason;
-    return lastError === undefined ? status : { ...status, lastError, alerts: status.alerts.map(asHeld) };
+    if (lastError !== undefined) return { ...this.#outcome, lastError, alerts };
+    return alerts.length === 0 ? this.#outcome : { ...this.#outcome, alerts };
+  }
+
+  /** The alerts of {@link status}. */
+  get shownAlerts(): readonly Alert[] {
+    const { alerts } = this;
+    return alerts.length === 0 || this.#holdReason === undefined ? alerts : alerts.map(asHeld);
   }
 
   /** The series that the rule has written and not ended. */
@@ -120,6 +131,8 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
       lacksStore = error instanceof Error && "code" in error && error.code === "STORE_UNAVAILABLE";
     }
     this.#outcome = {
+      rule: this.rule,
+      alerts: noAlerts,
       health,
       lastError,
       evaluatedAtMs: atMs,
@@ -150,7 +163,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   notified(_key: string, _atMs: number): void {}
 
   protected get alerts(): readonly Alert[] {
-    return [];
+    return noAlerts;
   }
 
   /** Evaluates the rule, and returns descriptions of the data that could not be read. `readMs` includes the query offset. */

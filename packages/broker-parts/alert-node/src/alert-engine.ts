@@ -286,14 +286,13 @@ export class AlertEngine {
   }
 
   #outgoingAlerts(nowMs: number): OutgoingAlert[] {
-    const rules = this.#groups.own.flatMap(({ evaluator }) => evaluator.rules);
+    const { own } = this.#groups;
+    const rules = own.flatMap(({ evaluator }) => evaluator.rules.filter(({ alerts }) => alerts.length > 0));
     const unready = new Set(
       rules.flatMap((rule) => unreadyAlertsOf(rule, nowMs)).map(({ labels }) => labels.key),
     );
     const facts = { isSilenced: this.#silencer(), isUnready: ({ key }: Labels) => unready.has(key), nowMs };
-    const alerts = this.#groups.own.flatMap(({ file, evaluator }) =>
-      file === "starter" ? evaluator.alerts : [],
-    );
+    const alerts = own.flatMap(({ file, evaluator }) => (file === "starter" ? evaluator.alerts : []));
     for (const { labels } of postponedAlerts({ ...facts, alerts, hostStates: this.#deps.hostStates }))
       unready.add(labels.key);
     return withSuperseded(this.#groups.alerts, rules).map((alert) =>

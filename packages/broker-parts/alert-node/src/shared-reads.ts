@@ -32,6 +32,10 @@ interface SharedRead {
 interface Instant {
   readonly atMs: number;
   readonly reads: Map<string, SharedRead>;
+  /** How often each selector was read. */
+  readonly uses: Map<string, number>;
+  /** The same for the timestamp before. */
+  readonly earlierUses: ReadonlyMap<string, number> | undefined;
   /** How often each selector was part of an expression that could be divided. */
   readonly divisions: Map<string, number>;
   bytes: number;
@@ -41,6 +45,7 @@ interface Instant {
  * Lets queries with the same evaluation timestamp share the reads of identical selectors. Rules are evaluated at the same
  * times, and many select the same series. Instant selectors and short windows are cached for the last two timestamps, so
  * that a late group does not fall further behind. If a result exceeds the memory limit, each query reads it separately.
+ * A selector that only one query read at the timestamp before is not kept, unless a second one reads it.
  */
 export class SharedReads {
   readonly #open: () => Promise<StoredSeries>;
@@ -66,7 +71,14 @@ export class SharedReads {
     const [newest] = this.#instants;
     if (newest === undefined || atMs > newest.atMs)
       this.#instants = [
-        { atMs, reads: new Map(), divisions: new Map(), bytes: 0 },
+        {
+          atMs,
+          reads: new Map(),
+          uses: new Map(),
+          earlierUses: newest?.uses,
+          divisions: new Map(),
+          bytes: 0,
+        },
         ...this.#instants.slice(0, 1),
       ];
     const instant = this.#instants.find((kept) => kept.atMs === atMs);
@@ -85,6 +97,7 @@ export class SharedReads {
 
   /** Invalidates the cached reads of metrics that were just written. */
   stored(names: ReadonlySet<string>): void {
+    if (names.size === 0) return;
     for (const { reads } of this.#instants)
       for (const [key, { name }] of reads) if (name === undefined || names.has(name)) reads.delete(key);
   }
@@ -96,8 +109,10 @@ export class SharedReads {
     found: Set<string>,
   ): AsyncGenerator<readonly SeriesSamples[]> {
     const { matchers, afterMs, untilMs, lastOnly } = request;
-    const key = JSON.stringify([matchers, afterMs, untilMs, lastOnly]);
-    const { reads } = instant;
+    const { atMs, reads, uses, earlierUses } = instant;
+    const key = JSON.stringify([matchers, atMs - afterMs, atMs - untilMs, lastOnly]);
+    uses.set(key, (uses.get(key) ?? 0) + 1);
+    if (uses.get(key) === 1 && earlierUses?.get(key) === 1) return yield* own.select(request);
     let reading = reads.get(key)?.read;
     if (reading === undefined) {
       reading = this.#read(instant, { matchers, afterMs, untilMs, lastOnly, signal: this.#signal });

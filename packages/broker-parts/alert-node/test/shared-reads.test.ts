@@ -53,6 +53,21 @@ it.each([
   expect(select).toHaveBeenCalledTimes(expectedReads);
 });
 
+it("does not keep a read that only one query needed the last time", async () => {
+  const store = new MemoryRuleStore();
+  const select = vi.spyOn(store, "select");
+  const shared = new SharedReads(
+    async () => ({ source: store, missing: () => [] }),
+    new AbortController().signal,
+  );
+  const readsOf = async (atMs: number, queries: number): Promise<number> => {
+    select.mockClear();
+    for (let i = 0; i < queries; i++) await queryVector((await shared.at(atMs)).source, "load", atMs);
+    return select.mock.calls.length;
+  };
+  expect([await readsOf(1_000, 1), await readsOf(2_000, 5), await readsOf(3_000, 5)]).toEqual([1, 2, 1]);
+});
+
 it("a read that did not fit leaves its room to others", async () => {
   const store = new MemoryRuleStore();
   for (const instance of ["a", "b"])

@@ -128,17 +128,18 @@ export class RuleHealth {
     const before = this.#partial;
     this.#partial = new Map();
     for (const { file, evaluator, isHeld } of groups) {
-      const key = JSON.stringify([file, evaluator.group.name]);
       if (isHeld && lacksHolders)
         for (const { rule, evaluatedAtMs } of evaluator.rules) this.#heldAfterMs.set(rule, evaluatedAtMs);
       // A held rule has no result. It counts until its next evaluation, if its result would be partial.
       const wouldBePartial = ({ rule, evaluatedAtMs }: RuleStatus): boolean =>
         lacksHolders && this.#heldAfterMs.get(rule) === evaluatedAtMs;
       const rules = evaluator.rules.filter((status) => status.isPartial || wouldBePartial(status)).length;
+      if (rules === 0) continue;
+      const key = JSON.stringify([file, evaluator.group.name]);
       const headStartMs = isHeld && lacksHolders ? lastingMs - heldLastingMs : 0;
       const sinceMs = before.get(key)?.sinceMs ?? nowMs - headStartMs;
       // An outage usually begins with a partial result, which must not be reported in addition to the hold.
-      if (rules > 0 && (!isHeld || lacksHolders || this.#updatedAtMs - sinceMs >= lastingMs))
+      if (!isHeld || lacksHolders || this.#updatedAtMs - sinceMs >= lastingMs)
         this.#partial.set(key, { rules, sinceMs });
     }
   }

@@ -1,4 +1,5 @@
 import type { Rule } from "@mon/alerts";
+import type { SelectRequest } from "@mon/promql";
 import { selectionsOf } from "@mon/promql/internal";
 import { selectsAny } from "../recording/gap-finder.ts";
 import type { StoredSeries } from "../shared-reads.ts";
@@ -17,11 +18,14 @@ export interface SelectorCheckDeps {
 const recentMs = 600_000;
 /** All stored data is searched again after this long, because history may have been imported. */
 const fullSearchEveryMs = 3_600_000;
+/** A selector that has not matched is checked again after this many calls. Common rule sets have hundreds of them. */
+const repeatAfterCalls = 4;
 /** The share of the time that checks may take. */
 const timeShare = 0.02;
 
 interface Checked {
-  readonly unmatched: readonly string[];
+  /** The matchers of each selector, by its text. */
+  readonly unmatched: ReadonlyMap<string, SelectRequest["matchers"]>;
   readonly atMs: number;
   readonly fullSearchAtMs: number;
 }
@@ -37,7 +41,7 @@ export class SelectorCheck {
 
   /** Returns the selectors as the rule has them. It returns none for a rule that has not been checked on complete data. */
   unmatchedOf(rule: Rule): readonly string[] {
-    return this.#checked.get(rule)?.unmatched ?? [];
+    return [...(this.#checked.get(rule)?.unmatched.keys() ?? [])];
   }
 
   /** Checks rules for a limited time, beginning with those that have waited longest. It never rejects. */
@@ -45,11 +49,13 @@ export class SelectorCheck {
     const { rules, everyMs, monotonicNow } = this.#deps;
     const endMs = monotonicNow() + timeShare * everyMs();
     const checkedAtMs = (rule: Rule): number => this.#checked.get(rule)?.atMs ?? 0;
+    const waitMsOf = (rule: Rule): number =>
+      this.#checked.get(rule)?.fullSearchAtMs ? repeatAfterCalls * everyMs() : 1;
     const due = rules()
-      .filter((rule) => checkedAtMs(rule) < nowMs)
+      .filter((rule) => checkedAtMs(rule) + waitMsOf(rule) <= nowMs)
       .sort((a, b) => checkedAtMs(a) - checkedAtMs(b));
     for (const rule of due) {
-      const known = this.#checked.get(rule) ?? { unmatched: [], atMs: 0, fullSearchAtMs: 0 };
+      const known = this.#checked.get(rule) ?? { unmatched: new Map(), atMs: 0, fullSearchAtMs: 0 };
       // The rule's own evaluation reports a store that fails.
       const checked = await this.#checkRule(rule, known, nowMs).catch(() => undefined);
       this.#checked.set(rule, checked ?? { ...known, atMs: nowMs });
@@ -61,16 +67,20 @@ export class SelectorCheck {
   async #checkRule({ query }: Rule, known: Checked, nowMs: number): Promise<Checked | undefined> {
     const { source, missing } = await this.#deps.series();
     const isFull = nowMs - known.fullSearchAtMs >= fullSearchEveryMs;
-    const unmatched: string[] = [];
-    for (const [text, { matchers }] of selectionsOf(query, { startMs: nowMs, endMs: nowMs, stepMs: 1 })) {
-      if (known.fullSearchAtMs > 0 && !known.unmatched.includes(text)) continue;
+    const unmatched = new Map<string, SelectRequest["matchers"]>();
+    for (const [text, matchers] of known.fullSearchAtMs > 0 ? known.unmatched : selectorsOf(query, nowMs)) {
       const matchesAfter = (afterMs: number): Promise<boolean> =>
         selectsAny(source, { matchers, afterMs, untilMs: nowMs, lastOnly: true });
       if (await matchesAfter(Math.min(nowMs, known.atMs || nowMs) - recentMs)) continue;
-      if (!(isFull && (await matchesAfter(0)))) unmatched.push(text);
+      if (!(isFull && (await matchesAfter(0)))) unmatched.set(text, matchers);
     }
     if (missing().length > 0) return undefined;
-    const atMs = unmatched.length === 0 ? Number.POSITIVE_INFINITY : nowMs;
+    const atMs = unmatched.size === 0 ? Number.POSITIVE_INFINITY : nowMs;
     return { unmatched, atMs, fullSearchAtMs: isFull ? nowMs : known.fullSearchAtMs };
   }
+}
+
+function selectorsOf(query: string, nowMs: number): Checked["unmatched"] {
+  const selections = selectionsOf(query, { startMs: nowMs, endMs: nowMs, stepMs: 1 });
+  return new Map(Array.from(selections, ([text, { matchers }]) => [text, matchers]));
 }

@@ -6,6 +6,7 @@ import type { QuerySource } from "@mon/query";
 import { type MemberGate, type PeerCluster, servePeers } from "@mon/rpc";
 import type { MemoryAccount } from "@mon/store/internal";
 import { Counter, type Registry } from "prom-client";
+import { loadEngine } from "../load-engine.ts";
 import { childOf, timedOut } from "../queries/abort.ts";
 import type { QueryRunner } from "../queries/query-runner.ts";
 import type { RunningQuery } from "../queries/running-query.ts";
@@ -38,7 +39,6 @@ export class PartNode implements PartBrokers {
     labelNames: ["outcome"],
     registers: [],
   });
-  #loading: Promise<typeof import("../engine.ts")> | undefined;
   #served = 0;
 
   constructor(deps: PartNodeDeps) {
@@ -47,7 +47,7 @@ export class PartNode implements PartBrokers {
 
   async evaluate(call: PartCall, memory: Pick<MemoryAccount, "hold">): Promise<EvaluatedPart> {
     if (call.share.nodeId !== this.#deps.cluster.nodeId) return await this.#ask(call, memory);
-    const { evaluateShare, resultBytes } = await this.#engine();
+    const { evaluateShare, resultBytes } = await loadEngine();
     using query = this.#begin(call);
     const result = await evaluateShare(this.#deps, query, call);
     memory.hold(resultBytes(result.series));
@@ -72,7 +72,7 @@ export class PartNode implements PartBrokers {
 
   async #ask(call: PartCall, memory: Pick<MemoryAccount, "hold">): Promise<EvaluatedPart> {
     const { cluster } = this.#deps;
-    const { requestOf, resultBytes, seriesOf } = await this.#engine();
+    const { requestOf, resultBytes, seriesOf } = await loadEngine();
     const { nodeId } = call.share;
     const wasImpaired = cluster.impairmentOf?.(nodeId) !== undefined;
     const client = cluster.peer(nodeId).client(QueryPartPeerService);
@@ -117,7 +117,7 @@ export class PartNode implements PartBrokers {
     let wake = (): void => {};
     const progress = setInterval(() => wake(), progressMs);
     try {
-      const { callOf, evaluateShare, responsesOf } = await this.#engine();
+      const { callOf, evaluateShare, responsesOf } = await loadEngine();
       let isLong = false;
       const onLong = (): void => {
         isLong = true;
@@ -157,11 +157,5 @@ export class PartNode implements PartBrokers {
       timeoutMs,
       signal,
     });
-  }
-
-  /** The engine is imported dynamically, because a broker starts faster without it. */
-  #engine(): Promise<typeof import("../engine.ts")> {
-    this.#loading ??= import("../engine.ts");
-    return this.#loading;
   }
 }

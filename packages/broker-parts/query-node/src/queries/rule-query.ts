@@ -1,6 +1,7 @@
 import type { VectorSample } from "@mon/promql";
 import { StoreError } from "@mon/store";
 import { ApiError } from "../api-error.ts";
+import { loadEngine } from "../load-engine.ts";
 import type { StoredSeries } from "../series/host-series-source.ts";
 import type { QueryRunner } from "./query-runner.ts";
 
@@ -19,7 +20,7 @@ export async function evaluateRule(
   text: string,
   atMs: number,
 ): Promise<RuleResult> {
-  const { evaluateTask, instantSample } = await import("../engine.ts");
+  const { evaluateTask, instantSample } = await loadEngine();
   using query = runner.begin({ api: "rule", text, isRule: true, timeoutMs });
   const task = { name: "series", input: { query: text, at: atMs } } as const;
   const {
