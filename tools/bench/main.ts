@@ -4,6 +4,7 @@ import process from "node:process";
 const benchmarks: Readonly<Record<string, { readonly script: string; readonly about: string }>> = {
   backup: { script: "./backup/main.ts", about: "backups and a restore, against loading the same samples" },
   cluster: { script: "./cluster/main.ts", about: "the latency of reports while a broker joins" },
+  commands: { script: "./commands/main.ts", about: "the time of each command, HTTP route and page" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },
   console: { script: "../../apps/dashboard/bench/main.ts", about: "the console with 10,000 hosts" },
   healing: {

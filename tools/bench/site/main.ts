@@ -1,11 +1,11 @@
 /** `npm run bench -- site`: what a small site costs with mon and with Prometheus, including all idle work. */
-import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { root } from "../../setup.mjs";
 import { twoDigits, whole } from "../figures.ts";
+import { installedPackage } from "../installed.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { integerOption } from "../options.ts";
 import { seriesPerHost } from "../queries/fleet/workload.ts";
@@ -105,15 +105,9 @@ function siteOf(): Site {
     intervalSeconds,
     warmSeconds,
     seconds,
-    installed: values.installed === undefined ? build() : given(values.installed),
+    installed: installedPackage(values.installed),
     profile: values.profile && given(values.profile),
   };
-}
-
-function build(): string {
-  const args = ["run", "@mon/mon:build", "--outputStyle=static"];
-  execFileSync("nx", args, { cwd: root, stdio: ["ignore", process.stderr, "inherit"] });
-  return path.join(root, "apps/mon/dist");
 }
 
 function sumOf(costs: readonly ProcessCost[], figure: (typeof figures)[number]): number {
