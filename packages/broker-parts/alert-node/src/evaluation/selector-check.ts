@@ -18,8 +18,6 @@ export interface SelectorCheckDeps {
 const recentMs = 600_000;
 /** All stored data is searched again after this long, because history may have been imported. */
 const fullSearchEveryMs = 3_600_000;
-/** A selector that has not matched is checked again after this many calls. Common rule sets have hundreds of them. */
-const repeatAfterCalls = 4;
 /** The share of the time that checks may take. */
 const timeShare = 0.02;
 
@@ -49,28 +47,39 @@ export class SelectorCheck {
     const { rules, everyMs, monotonicNow } = this.#deps;
     const endMs = monotonicNow() + timeShare * everyMs();
     const checkedAtMs = (rule: Rule): number => this.#checked.get(rule)?.atMs ?? 0;
-    const waitMsOf = (rule: Rule): number =>
-      this.#checked.get(rule)?.fullSearchAtMs ? repeatAfterCalls * everyMs() : 1;
     const due = rules()
-      .filter((rule) => checkedAtMs(rule) + waitMsOf(rule) <= nowMs)
+      .filter((rule) => checkedAtMs(rule) < nowMs)
       .sort((a, b) => checkedAtMs(a) - checkedAtMs(b));
+    const absentAfterMs = new Map<string, number>();
     for (const rule of due) {
       const known = this.#checked.get(rule) ?? { unmatched: new Map(), atMs: 0, fullSearchAtMs: 0 };
       // The rule's own evaluation reports a store that fails.
-      const checked = await this.#checkRule(rule, known, nowMs).catch(() => undefined);
+      const checked = await this.#checkRule(rule, known, nowMs, absentAfterMs).catch(() => undefined);
       this.#checked.set(rule, checked ?? { ...known, atMs: nowMs });
       if (monotonicNow() >= endMs) return;
     }
   }
 
-  /** @returns undefined if data was missing */
-  async #checkRule({ query }: Rule, known: Checked, nowMs: number): Promise<Checked | undefined> {
+  /**
+   * @param absentAfterMs - for each selector that other rules have just checked, the time after which it has no sample
+   * @returns undefined if data was missing
+   */
+  async #checkRule(
+    { query }: Rule,
+    known: Checked,
+    nowMs: number,
+    absentAfterMs: Map<string, number>,
+  ): Promise<Checked | undefined> {
     const { source, missing } = await this.#deps.series();
     const isFull = nowMs - known.fullSearchAtMs >= fullSearchEveryMs;
     const unmatched = new Map<string, SelectRequest["matchers"]>();
     for (const [text, matchers] of known.fullSearchAtMs > 0 ? known.unmatched : selectorsOf(query, nowMs)) {
-      const matchesAfter = (afterMs: number): Promise<boolean> =>
-        selectsAny(source, { matchers, afterMs, untilMs: nowMs, lastOnly: true });
+      const matchesAfter = async (afterMs: number): Promise<boolean> => {
+        if (afterMs >= (absentAfterMs.get(text) ?? Number.POSITIVE_INFINITY)) return false;
+        const matches = await selectsAny(source, { matchers, afterMs, untilMs: nowMs, lastOnly: true });
+        if (!matches && missing().length === 0) absentAfterMs.set(text, afterMs);
+        return matches;
+      };
       if (await matchesAfter(Math.min(nowMs, known.atMs || nowMs) - recentMs)) continue;
       if (!(isFull && (await matchesAfter(0)))) unmatched.set(text, matchers);
     }
