@@ -36,7 +36,7 @@ export class SampleSum {
   }
 }
 
-export function hashOfPart({ key }: SeriesPart): Hash64 {
+export function hashOfPart({ key }: Pick<SeriesPart, "key">): Hash64 {
   const { low, high } = murmur3(Buffer.from(key));
   return { low: low | 0, high: high | 0 };
 }

@@ -1,5 +1,4 @@
 import type { HostList } from "../segments/host-list.ts";
-import type { SampleSum } from "./sample-sum.ts";
 
 /** The checksums of a segment's partitions. Only brokers that compare copies load them. */
 export class SegmentChecksums {
@@ -26,7 +25,7 @@ export class SegmentChecksums {
   }
 }
 
-/** Returns the field `checksums` of a directory. */
-export function formatChecksums(sums: readonly SampleSum[]): string {
-  return Buffer.from(new Int32Array(sums.flatMap(({ low, high }) => [low, high])).buffer).toString("base64");
+/** Returns the field `checksums` of a directory, given the two halves of each. */
+export function formatChecksums(halves: readonly number[]): string {
+  return Buffer.from(new Int32Array(halves).buffer).toString("base64");
 }

@@ -20,7 +20,6 @@ export const space = {
 /** The timestamps that a JavaScript `Date` can hold, in milliseconds to either side of the epoch. */
 export const maxInstantMs = 8_640_000_000_000_000;
 
-const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder();
 
 /** Writes an integer between ±2^53 as eight bytes that sort in numeric order. */
@@ -64,9 +63,7 @@ export function numberOfKey(key: Uint8Array): number | undefined {
 
 /** A key made of a host's id and, after a zero byte, a text. */
 export function hostKey(first: number, hostId: string, text?: string): Uint8Array {
-  return textEncoder.encode(
-    String.fromCharCode(first) + (text === undefined ? hostId : `${hostId}\0${text}`),
-  );
+  return Buffer.from(String.fromCharCode(first) + (text === undefined ? hostId : `${hostId}\0${text}`));
 }
 
 /** The host's id of a {@link hostKey}. */

@@ -9,9 +9,9 @@ const sealBytes = 4;
  * covers the key, a corrupted key is detected too.
  */
 export function sealed(key: Uint8Array, payload: Uint8Array): Uint8Array {
-  const value = new Uint8Array(sealBytes + payload.length);
+  const value = Buffer.allocUnsafe(sealBytes + payload.length);
   value.set(payload, sealBytes);
-  viewOf(value).setUint32(0, crc32(payload, crc32(key)));
+  value.writeUInt32BE(crc32(payload, crc32(key)));
   return value;
 }
 
@@ -22,12 +22,11 @@ export function unseal(key: Uint8Array, value: Uint8Array): Uint8Array | undefin
   return viewOf(value).getUint32(0) === crc32(payload, crc32(key)) ? payload : undefined;
 }
 
-const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder();
 
 /** The payload of a record that holds JSON. */
 export function jsonPayload(value: unknown): Uint8Array {
-  return textEncoder.encode(JSON.stringify(value));
+  return Buffer.from(JSON.stringify(value));
 }
 
 /** Parses a payload of {@link jsonPayload}. The type is not validated, since the checksum has been verified. */

@@ -26,12 +26,13 @@ import {
 } from "@mon/store/internal";
 import { getInteger, hostKey, putInteger, space, viewOf } from "../database/key.ts";
 import { jsonOfPayload, jsonPayload } from "../database/record.ts";
+import { free } from "../memory.ts";
 import { RecordDecoder } from "./record-decoder.ts";
 
 /** Samples of one timestamp. */
 interface Instant {
   readonly timestampMs: number;
-  bytes: Uint8Array;
+  readonly bytes: Uint8Array;
 }
 
 /**
@@ -42,7 +43,9 @@ interface Instant {
  */
 export function encodeHostState(host: HostState): Uint8Array {
   const ofItsKind = (sample: Sample): Sample => ({ ...sample, kind: host.series.kindOf(sample) });
-  const unlisted = Map.groupBy(host.unlistedLatest.values(), (sample) => sample.timestampMs);
+  const { unlistedLatest } = host;
+  const unlisted =
+    unlistedLatest.size === 0 ? [] : Map.groupBy(unlistedLatest.values(), (sample) => sample.timestampMs);
   // `bytes` is built at each access.
   const instants: Instant[] = host.seriesLists.map(({ timestampMs, bytes }) => ({ timestampMs, bytes }));
   for (const [timestampMs, samples] of unlisted) {
@@ -50,14 +53,14 @@ export function encodeHostState(host: HostState): Uint8Array {
   }
   const { retired } = host;
   const scraped = [...(host.dictionary?.fragments(retired?.unchecked) ?? [])];
-  for (const fragment of scraped) if (!fragment.isApart) instants.push({ ...fragment });
+  for (const fragment of scraped) if (!fragment.isApart) instants.push(fragment);
   if (retired !== undefined) instants.push(...encodeRetired(retired));
-  for (const fragment of scraped) if (fragment.isApart) instants.push({ ...fragment });
+  for (const fragment of scraped) if (fragment.isApart) instants.push(fragment);
   if (host.series.hasMixedKinds)
-    for (const instant of instants)
-      if (instant.bytes.length > 0)
-        instant.bytes = encodeSamples(decodeSamples(instant.bytes).map(ofItsKind));
-  const bytes = new Uint8Array(instants.reduce((size, instant) => size + 12 + instant.bytes.length, 12));
+    for (const [i, { timestampMs, bytes }] of instants.entries())
+      if (bytes.length > 0)
+        instants[i] = { timestampMs, bytes: encodeSamples(decodeSamples(bytes).map(ofItsKind)) };
+  const bytes = Buffer.allocUnsafe(instants.reduce((size, instant) => size + 12 + instant.bytes.length, 12));
   const view = viewOf(bytes);
   putInteger(view, 0, host.lastSeenMs);
   view.setUint32(8, host.seriesLists.length);
@@ -68,6 +71,9 @@ export function encodeHostState(host: HostState): Uint8Array {
     bytes.set(instant.bytes, position + 12);
     position += 12 + instant.bytes.length;
   }
+  // Smaller fragments may be in Node's shared pool.
+  if (scraped.reduce((size, one) => size + one.bytes.length, 0) >= Buffer.poolSize)
+    free(scraped[0]!.bytes.buffer);
   return bytes;
 }
 

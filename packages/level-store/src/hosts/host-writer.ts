@@ -6,7 +6,7 @@ import type { BatchLog } from "../database/batch-log.ts";
 import { hostKey, space } from "../database/key.ts";
 import { sealed } from "../database/record.ts";
 import type { Journal } from "../journal/journal.ts";
-import { free } from "../memory.ts";
+import { freeOwn } from "../memory.ts";
 import type { WriterHost } from "../write/writer-host.ts";
 import { catalogueKey, encodeHostState, encodeSeries } from "./host-record.ts";
 
@@ -41,7 +41,7 @@ export async function writeHosts(deps: HostWriterDeps, hostIds: Iterable<string>
     turnEnd = bytesPerTurn;
     await deps.journal.sync();
     await deps.batches.append((batch) => putAll(batch, flushed));
-    for (const [, value] of flushed) free(value.buffer);
+    for (const [, value] of flushed) freeOwn(value);
   };
   for (const hostId of hostIds) {
     const host = deps.hosts.get(hostId);
@@ -82,6 +82,6 @@ function* recordsOf(
   const key = hostKey(space.latest, hostId);
   const payload = encodeHostState(state);
   const value = sealed(key, payload);
-  free(payload.buffer);
+  freeOwn(payload);
   yield [key, value];
 }

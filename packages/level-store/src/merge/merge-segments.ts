@@ -64,12 +64,12 @@ async function merge(
   const numbers = new PartNumbers();
   for (const input of inputs) await input.open(numbers);
   const ranks = numbers.ranks();
-  const targets: SeriesPart[] = [];
-  for (const [number, target] of numbers.parts.entries()) targets[ranks[number]!] = target;
+  const targetKeys = new Array<string>(ranks.length);
+  for (const [number, { key }] of numbers.parts.entries()) targetKeys[ranks[number]!] = key;
   for (const input of inputs) input.renumber(ranks);
   const { startHour, hours } = inputs[0]!.info;
   const name = segmentName(output.job, startHour);
-  using writer = new SegmentWriter({ ...output, name, startHour, hours, level, targets });
+  using writer = new SegmentWriter({ ...output, name, startHour, hours, level, targetKeys });
   const folder = new PageFolder();
   for (;;) {
     let shape: SeriesPart | undefined;
@@ -96,6 +96,8 @@ async function merge(
 }
 
 const noTarget = 2 ** 30;
+/** Timestamps are kept between series only for the first targets of the output. More targets than this have few series each. */
+const cachedTargetsMax = 8_192;
 
 /** A cursor over the extents of a segment, in the order of the file. */
 class Input {
@@ -239,10 +241,10 @@ class PageFolder {
     const { blockStartMs } = pages[0]!.times;
     const block = this.#blockOf(target, blockStartMs);
     const { timestampsMs, values, flags } = block.joiner.join(pages, []);
-    if (block.times === undefined || !areEqual(block.timestampsMs, timestampsMs)) {
+    if (block.times === undefined || !areEqual(block.timestampsMs!, timestampsMs)) {
       block.times = TimeSet.of(blockStartMs, timestampsMs);
       block.timestampsMs = timestampsMs;
-      this.#remembered += timestampsMs.length;
+      if (target < cachedTargetsMax) this.#remembered += timestampsMs.length;
     }
     const bodies = this.#bodies;
     const start = bodies.length;
@@ -257,14 +259,19 @@ class PageFolder {
       this.#blocks.clear();
       this.#remembered = 0;
     }
+    if (target >= cachedTargetsMax) return this.#newBlock();
     const ofTarget = this.#blocks.get(target) ?? new Map<number, FoldedBlock>();
     this.#blocks.set(target, ofTarget);
     let block = ofTarget.get(blockStartMs);
     if (block === undefined) {
-      block = { joiner: new PageJoiner(this.#allocate), times: undefined, timestampsMs: new Float64Array(0) };
+      block = this.#newBlock();
       ofTarget.set(blockStartMs, block);
     }
     return block;
+  }
+
+  #newBlock(): FoldedBlock {
+    return { joiner: new PageJoiner(this.#allocate), times: undefined, timestampsMs: undefined };
   }
 
   #values = new Float64Array(0);
@@ -279,5 +286,5 @@ class PageFolder {
 interface FoldedBlock {
   readonly joiner: PageJoiner;
   times: TimeSet | undefined;
-  timestampsMs: Float64Array;
+  timestampsMs: Float64Array | undefined;
 }

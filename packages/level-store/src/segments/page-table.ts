@@ -2,30 +2,45 @@ import type { Kind } from "@mon/store";
 import { ByteWriter, type ColumnMemory, writeColumn } from "@mon/store/internal";
 import { free } from "../memory.ts";
 import { checksumBytes } from "./format.ts";
-import { memoryOf, type Page, type TimeSet } from "./page.ts";
+import { memoryOf, type Page, TimeSet } from "./page.ts";
 
 /** The offsets of a page's integer fields. Its encoded values run from the previous page's `end` to its own. */
 const field = { shape: 0, target: 1, kind: 2, times: 3, end: 4 } as const;
 const fields = 5;
+/** The offsets of a time set's fields, which are laid out in the same way. `writtenAs` is −1 until the writer has numbered the set. */
+const timesField = { blockStartMs: 0, count: 1, end: 2, writtenAs: 3 } as const;
+const timesFields = 4;
+
+let offsetsMs = new Float64Array(0);
 
 /**
  * The encoded pages of one window, numbered in the order in which they were added. A flush has millions of them, so they are kept
  * outside the JavaScript heap, and their memory is freed at once.
  */
 export class PageTable implements Disposable {
-  /** The targets that have pages. */
-  readonly targets: Set<number> = new Set();
+  /** The targets that have pages, some of them more than once. */
+  readonly targets: number[] = [];
   #count = 0;
   #numbers = new Int32Array(fields * 1_024);
-  readonly #times: TimeSet[] = [];
+  /** The fields of the time sets, and their encoded timestamps. */
+  readonly #times: number[] = [];
+  readonly #encodedTimes = new ByteWriter();
   readonly #bodies = new ByteWriter();
   #memory: ColumnMemory = memoryOf(this.#bodies.bytes);
+
+  /** Adds the timestamps in [`from`, `to`) as a time set. @returns what {@link add} takes for it */
+  addTimes(blockStartMs: number, timestampsMs: Float64Array, from: number, to: number): number {
+    if (offsetsMs.length < to - from) offsetsMs = new Float64Array(2 * (to - from));
+    for (let i = from; i < to; i++) offsetsMs[i - from] = timestampsMs[i]! - blockStartMs;
+    writeColumn(this.#encodedTimes, offsetsMs.subarray(0, to - from), undefined, "fast");
+    return this.#times.push(blockStartMs, to - from, this.#encodedTimes.length, -1) - timesFields;
+  }
 
   add(
     shape: number,
     target: number,
     kind: Kind,
-    times: TimeSet,
+    times: number,
     values: Float64Array,
     flags: Uint32Array | undefined,
   ): void {
@@ -39,15 +54,11 @@ export class PageTable implements Disposable {
     const at = fields * this.#count++;
     if (at === this.#numbers.length) this.#numbers = new Int32Array(this.#numbers.buffer.transfer(8 * at));
     const numbers = this.#numbers;
-    if (at === 0 || numbers[at - fields + field.target] !== target) this.targets.add(target);
-    // A series has a page or two in most flushes, and the next series has the same time sets.
-    let index = this.#times.length - 1;
-    if (index > 0 && this.#times[index - 1] === times) index--;
-    else if (index < 0 || this.#times[index] !== times) index = this.#times.push(times) - 1;
+    if (at === 0 || numbers[at - fields + field.target] !== target) this.targets.push(target);
     numbers[at + field.shape] = shape;
     numbers[at + field.target] = target;
     numbers[at + field.kind] = kind;
-    numbers[at + field.times] = index;
+    numbers[at + field.times] = times;
     numbers[at + field.end] = bodies.length;
   }
 
@@ -58,18 +69,24 @@ export class PageTable implements Disposable {
     callback: (shape: number, target: number, pages: readonly Page[]) => void,
   ): void {
     const numbers = this.#numbers;
+    this.#encodedTimes.reserve(checksumBytes);
+    const timesMemory = memoryOf(this.#encodedTimes.bytes);
     const added = new Int32Array(this.#count).map((_, page) => fields * page);
     const order = this.#sorted(this.#sorted(added, field.target, targetRanks), field.shape, shapeRanks);
     for (let next = 0; next < order.length; ) {
       const shape = numbers[order[next]! + field.shape]!;
       const target = numbers[order[next]! + field.target]!;
-      const pages = [this.#pageAt(order[next++]!)];
+      const first = next;
+      const pages = [this.#pageAt(order[next++]!, timesMemory)];
       for (; next < order.length; next++) {
         const at = order[next]!;
         if (numbers[at + field.shape] !== shape || numbers[at + field.target] !== target) break;
-        pages.push(this.#pageAt(at));
+        pages.push(this.#pageAt(at, timesMemory));
       }
       callback(shape, target, pages);
+      for (let i = 0; i < pages.length; i++)
+        this.#times[numbers[order[first + i]! + field.times]! + timesField.writtenAs] =
+          pages[i]!.times.writtenAs ?? -1;
     }
     free(order.buffer);
   }
@@ -79,16 +96,26 @@ export class PageTable implements Disposable {
     free(this.#bodies.bytes.buffer);
   }
 
-  #pageAt(at: number): Page {
+  #pageAt(at: number, timesMemory: ColumnMemory): Page {
     const numbers = this.#numbers;
     return {
-      times: this.#times[numbers[at + field.times]!]!,
+      times: this.#timesAt(numbers[at + field.times]!, timesMemory),
       // The array holds only valid kinds.
       kind: numbers[at + field.kind] as Kind,
       memory: this.#memory,
       start: at === 0 ? 0 : numbers[at - fields + field.end]!,
       end: numbers[at + field.end]!,
     };
+  }
+
+  #timesAt(at: number, memory: ColumnMemory): TimeSet {
+    const all = this.#times;
+    // The array holds doubles, which would slow down every use of these integers.
+    const start = at === 0 ? 0 : all[at - timesFields + timesField.end]! | 0;
+    const encoded = { memory, start, end: all[at + timesField.end]! | 0 };
+    const times = new TimeSet(all[at + timesField.blockStartMs]!, all[at + timesField.count]! | 0, encoded);
+    if (all[at + timesField.writtenAs]! >= 0) times.writtenAs = all[at + timesField.writtenAs]! | 0;
+    return times;
   }
 
   /** Sorts the positions of pages by the rank of one of their fields, and frees the list given. It is a stable counting sort. */

@@ -46,7 +46,7 @@ export class TimeSet {
   writtenAs: number | undefined;
   #timestampsMs: Float64Array | undefined;
 
-  private constructor(blockStartMs: number, count: number, encoded: Encoded) {
+  constructor(blockStartMs: number, count: number, encoded: Encoded) {
     this.blockStartMs = blockStartMs;
     this.count = count;
     this.encoded = encoded;

@@ -2,7 +2,7 @@ import { blockMs, type Kind } from "@mon/store";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { HostBlocks } from "../host-blocks.ts";
 import { type SegmentInfo, windowOf } from "./format.ts";
-import { type Samples, TimeSet } from "./page.ts";
+import type { Samples } from "./page.ts";
 import { PageTable } from "./page-table.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { PartNumbers, type SeriesPart } from "./series-parts.ts";
@@ -23,7 +23,8 @@ export interface SegmentOutput {
 interface Cut {
   readonly from: number;
   readonly to: number;
-  readonly times: TimeSet;
+  /** The time set in the table. */
+  readonly times: number;
   readonly table: PageTable;
 }
 
@@ -86,8 +87,8 @@ export class SegmentBuilder {
     for (let from = 0, to = 0; from < timestampsMs.length; from = to) {
       const blockStartMs = blocks.startOf(timestampsMs[from]!);
       to = firstFrom(timestampsMs, blockStartMs + blockMs);
-      const times = TimeSet.of(blockStartMs, timestampsMs.subarray(from, to));
-      cuts.push({ from, to, times, table: this.#tableOf(blockStartMs) });
+      const table = this.#tableOf(blockStartMs);
+      cuts.push({ from, to, times: table.addTimes(blockStartMs, timestampsMs, from, to), table });
     }
     this.#last = { hostId, timestampsMs, cuts };
     return cuts;
@@ -110,7 +111,9 @@ export class SegmentBuilder {
     targetRanks: Int32Array,
   ): SegmentInfo | undefined {
     using pages = table;
-    const used = [...pages.targets].sort((a, b) => targetRanks[a]! - targetRanks[b]!);
+    const byRank = new Int32Array(targetRanks.length).fill(-1);
+    for (const target of pages.targets) byRank[targetRanks[target]!] = target;
+    const used = byRank.filter((target) => target >= 0);
     const indexes = new Int32Array(targetRanks.length);
     for (const [index, target] of used.entries()) indexes[target] = index;
     const { folder, job, windowHours: hours, unindexedShapesMax } = this.#output;
@@ -121,7 +124,7 @@ export class SegmentBuilder {
       hours,
       level: 0,
       unindexedShapesMax,
-      targets: used.map((target): SeriesPart => this.targets.parts[target]!),
+      targetKeys: Array.from(used, (target) => this.targets.parts[target]!.key),
     });
     let last: { readonly shape: number; readonly part: SeriesPart } | undefined;
     pages.forEachSeries(keys.ranks, targetRanks, (shape, target, own) => {

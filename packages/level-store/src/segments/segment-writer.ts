@@ -25,7 +25,8 @@ import {
 import { LabelIndexWriter } from "./label-index-writer.ts";
 import { type Page, putEncoded, type TimeSet } from "./page.ts";
 import type { SeriesPart } from "./series-parts.ts";
-import { needsSummaries, SharedTimelines, SummaryWriter } from "./summary-writer.ts";
+import { needsSummaries, SummaryWriter } from "./summary-writer.ts";
+import { WrittenHosts } from "./written-hosts.ts";
 
 /** An extent is closed when its pages have about this size, so that a short range of a dense series does not read all of it. */
 const extentBytesMin = 4_096;
@@ -36,24 +37,7 @@ const groupExtents = { min: 256, max: 4_096 } as const;
 const groupBytesMax = 2 * 1024 * 1024;
 /** A group is also closed when its keys have this length, because a search that needs one of them reads them all. */
 const groupKeysLengthMax = 256 * 1024;
-/**
- * The maximum number of shared time sets in a partition. Further sets are stored in their pages, so a query for one series need
- * not read them.
- */
-const sharedSetsMax = 64;
 const writeBytesMin = 256 * 1024;
-
-/** The time sets of a host. */
-interface WrittenHost {
-  readonly hostId: string;
-  /** For each hour of the window, the shared time sets, keyed by their encoded bytes. */
-  readonly hours: (Map<string, TimeSet> | undefined)[];
-  /** For each hour of the window, the checksum of the partition. */
-  readonly sums: (SampleSum | undefined)[];
-  timelines?: SharedTimelines;
-  minMs: number;
-  maxMs: number;
-}
 
 /** What to write. */
 export interface NewSegment extends Window {
@@ -62,8 +46,8 @@ export interface NewSegment extends Window {
   readonly level: number;
   /** As in `SegmentOutput`. */
   readonly unindexedShapesMax?: number | undefined;
-  /** Ascending by key. Series refer to them by index. */
-  readonly targets: readonly SeriesPart[];
+  /** Ascending. Series refer to their targets by index. */
+  readonly targetKeys: readonly string[];
 }
 
 /** Writes a segment file from front to back. Series must be added in ascending order of shape key and target. */
@@ -75,32 +59,18 @@ export class SegmentWriter implements Disposable {
   #writtenBytes = 0;
   #blockStart = 0;
   readonly #groups: GroupRecord[] = [];
-  readonly #hostOfTarget: readonly WrittenHost[];
+  readonly #hosts: WrittenHosts;
   readonly #labelIndex = new LabelIndexWriter();
   readonly #summaries: SummaryWriter;
   readonly #hasher = new PageHasher();
-  readonly #targetHashes: readonly Hash64[];
   #shapeHash: Hash64 = { low: 0, high: 0 };
   #group = newGroup(0);
-  #timestampsMs = new Float64Array(0);
   #isFinished = false;
 
   constructor(segment: NewSegment) {
     this.#segment = segment;
     this.#summaries = new SummaryWriter(segment.startHour * blockMs);
-    this.#targetHashes = segment.targets.map(hashOfPart);
-    let host: WrittenHost | undefined;
-    this.#hostOfTarget = segment.targets.map(({ name }) => {
-      if (host?.hostId !== name)
-        host = {
-          hostId: name,
-          hours: [],
-          sums: [],
-          minMs: Number.POSITIVE_INFINITY,
-          maxMs: Number.NEGATIVE_INFINITY,
-        };
-      return host;
-    });
+    this.#hosts = new WrittenHosts(segment.targetKeys, segment.hours);
     this.#fd = openSync(join(segment.folder, segment.name), "wx");
   }
 
@@ -109,7 +79,8 @@ export class SegmentWriter implements Disposable {
     if (shape.key !== this.#group.shapes.at(-1)) this.#beginShape(shape);
     const out = this.#out;
     const group = this.#group;
-    const host = this.#hostOfTarget[target]!;
+    const hosts = this.#hosts;
+    const host = hosts.hostOf(target);
     const hasSummaries = needsSummaries(pages) && !isHistogramPart(shape);
     for (let next = 0; next < pages.length; ) {
       const start = out.length;
@@ -117,20 +88,17 @@ export class SegmentWriter implements Disposable {
       const { kind } = pages[next]!;
       let hour = firstHour;
       const end = this.#endOfExtent(host, pages, next);
-      if (hasSummaries) {
-        host.timelines ??= new SharedTimelines();
-        this.#summaries.write(out, pages.slice(next, end), host.timelines);
-      }
+      if (hasSummaries) this.#summaries.write(out, pages.slice(next, end), hosts.timelinesOf(host));
       for (; next < end; next++) {
         const page = pages[next]!;
         hour = this.#hourOf(page.times);
         out.varint(page.times.writtenAs! * hourRadix + hour);
         if (page.times.writtenAs === 0) page.times.write(out);
         putEncoded(out, page);
-        host.sums[hour] ??= new SampleSum(page.times.blockStartMs);
-        const sum = host.sums[hour]!;
-        sum.beginSeries(this.#shapeHash, this.#targetHashes[target]!);
+        const sum = new SampleSum(page.times.blockStartMs);
+        sum.beginSeries(this.#shapeHash, hosts.hashOf(target));
         this.#hasher.add(sum, page);
+        hosts.addSum(host, hour, sum);
       }
       group.extents.varint(target - group.lastTarget);
       group.extents.varint(kind);
@@ -148,10 +116,15 @@ export class SegmentWriter implements Disposable {
   finish(): SegmentInfo | undefined {
     this.#endGroup();
     if (this.#groups.length === 0) return undefined;
-    const { name, level, startHour, hours, targets } = this.#segment;
+    const { name, level, startHour, hours, targetKeys } = this.#segment;
     const timesAt = this.#position;
-    const written = [...new Set(this.#hostOfTarget)].filter((host) => host.hours.length > 0);
-    const hosts = written.map((host) => this.#writeTimes(host));
+    const hosts: HostRecord[] = [];
+    const sums: number[] = [];
+    for (let host = 0; host < this.#hosts.size; host++) {
+      const record = this.#hosts.write(host, this.#out, sums);
+      if (record !== undefined) hosts.push(record);
+      this.#endExtent();
+    }
     this.#endFileBlock();
     const labels =
       this.#labelIndex.shapeCount > (this.#segment.unindexedShapesMax ?? defaults.unindexedShapesMax)
@@ -162,11 +135,11 @@ export class SegmentWriter implements Disposable {
       startHour,
       hours,
       level,
-      targets: targets.map(({ key }) => key),
+      targets: targetKeys,
       hosts,
       timesAt,
       groups: this.#groups,
-      checksums: formatChecksums(written.flatMap(({ sums }) => sums.filter((sum) => sum !== undefined))),
+      checksums: formatChecksums(sums),
       labels,
     };
     // Nothing can be found without the directory, so it is stored twice.
@@ -181,8 +154,11 @@ export class SegmentWriter implements Disposable {
     fdatasyncSync(this.#fd);
     this.#isFinished = true;
     const bytes = this.#position;
-    const partitions = written.reduce((sum, host) => sum + host.hours.filter(Boolean).length, 0);
-    const summary = summaryOf(targets.length, written);
+    const { partitions } = this.#hosts;
+    const summary = summaryOf(
+      targetKeys.length,
+      hosts.map(([, , minMs, maxMs]) => ({ minMs, maxMs })),
+    );
     return {
       name,
       startHour,
@@ -212,30 +188,14 @@ export class SegmentWriter implements Disposable {
   }
 
   /** Returns the index after the last page of the extent that starts at `first`, and numbers the time sets of these pages. */
-  #endOfExtent(host: WrittenHost, pages: readonly Page[], first: number): number {
+  #endOfExtent(host: number, pages: readonly Page[], first: number): number {
     let next = first;
     for (let bytes = 0; pages[next]?.kind === pages[first]!.kind && bytes < extentBytesMin; next++) {
       const { times, start, end } = pages[next]!;
-      times.writtenAs ??= this.#share(host, this.#hourOf(times), times);
+      times.writtenAs ??= this.#hosts.share(host, this.#hourOf(times), times);
       bytes += end - start + (times.writtenAs === 0 ? times.encoded.end - times.encoded.start : 0);
     }
     return next;
-  }
-
-  /** @returns the number of the shared set with these timestamps, from 1; 0 when the partition has no room for another */
-  #share(host: WrittenHost, hour: number, times: TimeSet): number {
-    const sets = host.hours[hour] ?? new Map<string, TimeSet>();
-    host.hours[hour] = sets;
-    const { memory, start, end } = times.encoded;
-    const { buffer, byteOffset } = memory.bytes;
-    const key = `${times.count}:${Buffer.from(buffer, byteOffset + start, end - start).toString("latin1")}`;
-    const known = sets.get(key);
-    if (known !== undefined) return known.writtenAs!;
-    if (this.#timestampsMs.length < times.count) this.#timestampsMs = new Float64Array(2 * times.count);
-    times.decodeInto(this.#timestampsMs, 0);
-    host.minMs = Math.min(host.minMs, this.#timestampsMs[0]!);
-    host.maxMs = Math.max(host.maxMs, this.#timestampsMs[times.count - 1]!);
-    return sets.size === sharedSetsMax ? 0 : sets.set(key, times).size;
   }
 
   #beginShape(shape: SeriesPart): void {
@@ -277,22 +237,6 @@ export class SegmentWriter implements Disposable {
     this.#out.put(content);
     this.#endFileBlock();
     return { at, size: this.#position - at };
-  }
-
-  #writeTimes({ hostId, hours, timelines, minMs, maxMs }: WrittenHost): HostRecord {
-    const out = this.#out;
-    const start = out.length;
-    let mask = 0;
-    for (const [hour, sets] of hours.entries()) {
-      if (sets === undefined) continue;
-      mask |= 1 << hour;
-      out.varint(sets.size);
-      for (const set of sets.values()) set.write(out);
-    }
-    timelines?.write(out);
-    const bytes = out.length - start;
-    this.#endExtent();
-    return [hostId, mask, minMs, maxMs, bytes];
   }
 
   /** Closes the file block if it is full. `ExtentLayout` applies the same rule to find the file blocks again. */
