@@ -166,6 +166,7 @@ export class Contents {
         await resumption.check(hostIds);
         await this.retirer.retireBeforeEviction(hostIds);
       },
+      retireSeries: () => this.retirer.retireAll(),
       exclusively: (task) => this.#exclusively(task),
       signal: this.#end.signal,
     });
@@ -448,6 +449,7 @@ export class Contents {
       chunkFilter: this.merger.chunkFilter,
       now: this.#deps.now,
     };
+    if (this.#cache.isFull) await this.#cache.makeRoom([partition.hostId], true);
     await this.merger.import(async () => {
       // The series enter the catalogue before their chunks are written, and must not retire in between.
       const importing = this.#importing;

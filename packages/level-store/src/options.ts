@@ -28,9 +28,8 @@ export interface LevelStoreOptions {
    */
   readonly hostIdleMs?: number;
   /**
-   * The approximate memory limit for the state of hosts. Default 1 GiB. A host with 20 series of its own takes about 15 KiB.
-   * Above the limit, a write waits until the least recently written quarter of the hosts is evicted. If it is too low, active
-   * hosts are read from disk for each report.
+   * The approximate memory limit for the state of hosts. Default 1 GiB. A host takes about 1 KiB, and each series of its own 300 to 700 bytes.
+   * At the limit, hosts are evicted unless they report regularly. When those fill it, samples of new series are refused.
    */
   readonly hostBytesMax?: number;
   /**

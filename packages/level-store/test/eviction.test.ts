@@ -149,7 +149,7 @@ it.each([
   "at the limit, keeps $inMemory of 40 hosts when three have been silent for $silentMs ms",
   async ({ silentMs, inMemory }) => {
     let clockMs = t0;
-    const options = { hostBytesMax: 120_000 };
+    const options = { hostBytesMax: 36_500 };
     const store = await openStore(await temporaryDirectory(), { now: () => clockMs, options });
     await store.write(Array.from({ length: 3 }, (_, i) => report(`gone-${i}`, t0, { m: 1 })));
     clockMs += silentMs;
@@ -160,7 +160,7 @@ it.each([
 );
 
 it.each([
-  { hostBytesMax: 40_000, inMemory: 1 },
+  { hostBytesMax: 15_000, inMemory: 1 },
   { hostBytesMax: 400_000, inMemory: 6 },
 ])(
   "evicts silent hosts early only when they crowd $hostBytesMax bytes",
@@ -179,25 +179,25 @@ it.each([
   },
 );
 
-it("lets hosts go when they take too much memory, though they have reported", async () => {
-  const store = await openStore(await temporaryDirectory(), { options: { hostBytesMax: 40_000 } });
+it("lets hosts go when they exceed a tiny limit, though they have reported", async () => {
+  const store = await openStore(await temporaryDirectory(), { options: { hostBytesMax: 15_000 } });
   const ids = Array.from({ length: 50 }, (_, i) => `host-${i}`);
   for (const round of [1, 2])
     for (const id of ids) await store.write([report(id, t0 + round, { [`of-${id}`]: round })]);
   const { hosts, hostsInMemory } = await store.stats();
-  expect([hosts, hostsInMemory < 15]).toEqual([50, true]);
+  expect([hosts, hostsInMemory < 16]).toEqual([50, true]);
   expect((await store.latest(ids)).map(({ samples }) => samples[0]!.value)).toEqual(ids.map(() => 2));
 });
 
 it("leaves hosts that were silent for long out of a list of recent ones", async () => {
-  const store = await openStore(await temporaryDirectory(), { options: { hostBytesMax: 40_000 } });
+  const store = await openStore(await temporaryDirectory(), { options: { hostBytesMax: 15_000 } });
   for (let i = 10; i < 60; i++) await store.write([report(`host-${i}`, t0 + i, { [`of-${i}`]: 1 })]);
   const listed = await store.hosts({ limit: 3, seenSinceMs: t0 + 20 });
   expect(listed.map(({ hostId }) => hostId)).toEqual(["host-20", "host-21", "host-22"]);
 });
 
 it("selects a metric from the head although only an evicted host has it", async () => {
-  const store = await openStore(await temporaryDirectory(), { options: { hostBytesMax: 40_000 } });
+  const store = await openStore(await temporaryDirectory(), { options: { hostBytesMax: 15_000 } });
   for (let i = 10; i < 60; i++) await store.write([report(`host-${i}`, t0 + i, { [`of_${i}`]: 1 })]);
   const matchers = [{ label: "__name__", type: "=", value: "of_10" }] as const;
   const found = await collect(store.select({ matchers, range: { startMs: t0, endMs: t0 + hourMs } }));

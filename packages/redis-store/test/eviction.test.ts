@@ -151,7 +151,7 @@ it("lets silent hosts leave memory, and brings them back when they report", asyn
 
 it("keeps as many hosts in memory as it may, and reads the others for each answer", async () => {
   const prefix = `e${prefixes++}`;
-  const [writer, reader] = [await open({ prefix }), await open({ prefix, hostBytesMax: 40_000 })];
+  const [writer, reader] = [await open({ prefix }), await open({ prefix, hostBytesMax: 15_000 })];
   const ids = Array.from({ length: 50 }, (_, i) => `host-${i}`);
   const nowMs = Date.now();
   const reports = (timestampMs: number): Fragment[] =>

@@ -54,7 +54,7 @@ it("recalls only the hosts that have the metric, and reads each of them once", a
 
 it("recalls hosts within a limit in bytes, and replaces those that no query has used for a minute", async () => {
   await (await open()).write([...group("jobs", 30, oldMs), ...group("nodes", 5, oldMs)]);
-  const store = await open({ hostBytesMax: 80_000 });
+  const store = await open({ hostBytesMax: 36_000 });
   await hostsReadBy(store, "jobs", 30);
   expect(await store.stats()).toMatchObject({ hostsInMemory: 11 });
   await hostsReadBy(store, "nodes", 5);

@@ -144,6 +144,10 @@ export const rejectionCauses: ReadonlyMap<string, RejectionAdvice> = new Map(
       "too many series",
       "drop labels that hold ids or times, or raise limits.seriesPerHostMax or limits.seriesPerSourceMax",
     ),
+    memory_limit: rejected(
+      "no memory for more series",
+      "send fewer series, add brokers, or give each more memory; beyond 8 GiB, also raise --max-old-space-size in NODE_OPTIONS",
+    ),
     kind_invalid: rejected("kind unknown", "use KIND_GAUGE or KIND_COUNTER"),
     field_invalid: rejected(
       "field has the wrong type",

@@ -26,7 +26,7 @@ export type Durability = "queued" | "memory" | "process" | "fsync";
  * Above the limit, samples of known series are still stored, and samples of new series are refused. `refusedSamples` has their
  * ascending indexes in the fragment, and is absent, never empty, if none was refused. The rest is stored as a new fragment with
  * a different id. Writing the original again stores nothing more, unless the host has room by then. The parts of a native histogram
- * each count as a series, and are refused together.
+ * each count as a series, and are refused together. A store whose memory is full refuses samples in the same way, and sets `memoryReason`.
  */
 export type WriteFate =
   /** The fragment, except for refused samples, is stored in `copies` copies with at least this durability, now or earlier. */
@@ -36,6 +36,8 @@ export type WriteFate =
       readonly copies: number;
       /** The samples whose series exceed the host's limit. These are never all samples. */
       readonly refusedSamples?: readonly number[];
+      /** Set if those samples were refused for lack of memory. It says what the memory holds. */
+      readonly memoryReason?: string;
       /** The values that were not stored, because of {@link Fragment.conflictCheck}. It is absent, never empty, if there are none. */
       readonly conflicts?: readonly ValueConflict[];
     }
@@ -47,6 +49,7 @@ export type WriteFate =
       readonly reason: string;
       /** Lists all samples if all their series exceed the host's limit. It is absent if the fragment is invalid. */
       readonly refusedSamples?: readonly number[];
+      readonly memoryReason?: string;
     };
 
 /** A value for a series that already has a different one at that timestamp. */

@@ -35,9 +35,10 @@ export class LimitedSeriesLog {
     this.#monotonicNow = monotonicNow;
   }
 
-  /** Records the samples of a fragment that the store has refused, if there are any. */
+  /** Records the samples of a fragment that the store has refused for its host's limit, if there are any. */
   add(fragment: Fragment, fate: WriteFate): void {
-    const refused = fate.status === "retry" ? undefined : fate.refusedSamples;
+    const refused =
+      fate.status === "retry" || fate.memoryReason !== undefined ? undefined : fate.refusedSamples;
     if (refused === undefined || refused.length === 0) return;
     const samples = decodeSamples(fragment.bytes);
     const rows = rowCountOf(fragment);

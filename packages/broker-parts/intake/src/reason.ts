@@ -22,6 +22,7 @@ const reasons = [
   "host_not_allowed",
   "field_invalid",
   "value_conflict",
+  "memory_limit",
 ] as const;
 
 /** Why something is rejected: the names of `mon.v1.Reason` in lower case. */

@@ -1,6 +1,6 @@
 import { type Durability, decodeSamples, type WriteFate } from "@mon/store";
 import type { ValueConflict } from "@mon/store/internal";
-import { rowCountOf } from "@mon/store/internal";
+import { adviceFor, rowCountOf } from "@mon/store/internal";
 import type { ReadBatch } from "./batch.ts";
 import type { LimitedSeriesLog } from "./limited-series.ts";
 import { type Outcome, type Refusal, weaker } from "./outcome.ts";
@@ -51,10 +51,12 @@ export class Submission implements WriteListener {
     const rows = rowCountOf(this.#batch.fragments[index]!);
     const refused = fate.status === "retry" ? undefined : fate.refusedSamples;
     if (refused !== undefined) {
-      const rejectionOf = this.#rejecter(index, "series_limit");
+      const memoryReason = fate.status === "retry" ? undefined : fate.memoryReason;
+      const rejectionOf = this.#rejecter(index, memoryReason === undefined ? "series_limit" : "memory_limit");
+      const message =
+        memoryReason === undefined ? limitMessage : `${memoryReason}; ${adviceFor("memory_limit").remedy}`;
       for (const place of refused)
-        for (const each of forEachRow(rejectionOf(place, limitMessage), rows))
-          this.#rejectedByStore.push(each);
+        for (const each of forEachRow(rejectionOf(place, message), rows)) this.#rejectedByStore.push(each);
       this.#limited?.add(this.#batch.fragments[index]!, fate);
     }
     if (fate.status === "stored") {

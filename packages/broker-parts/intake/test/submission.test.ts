@@ -128,4 +128,16 @@ describe("a submission", () => {
       ["reports[2].samples[2]", "x", "series_limit", "c"],
     ]);
   });
+
+  it("tells a full memory from a host's limit, and names the remedy", () => {
+    const batch = new BatchReader(defaultRules).read(
+      [encodeReport("a", now, [{ name: "x", value: 1 }])],
+      now,
+    );
+    const outcomes: Outcome[] = [];
+    const submission = new Submission(batch, (outcome) => outcomes.push(outcome));
+    submission.settled(0, { status: "rejected", reason: "", memoryReason: "7 series", refusedSamples: [0] });
+    const message = expect.stringMatching(/^7 series; .*--max-old-space-size/);
+    expect(outcomes[0]!.rejections).toMatchObject([{ reason: "memory_limit", message }]);
+  });
 });

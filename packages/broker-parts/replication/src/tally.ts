@@ -13,6 +13,7 @@ export class Tally {
   /** For each member that has stored the fragment, the values that it has kept out. */
   readonly #conflicts: (readonly ValueConflict[])[] = [];
   #hasConflicts = false;
+  #memoryReason: string | undefined;
   #rejected: Extract<WriteFate, { status: "rejected" }> | undefined;
   #retry: Extract<WriteFate, { status: "retry" }> | undefined;
   #mayRepeat = false;
@@ -38,6 +39,7 @@ export class Tally {
       case "stored":
         this.#durability = weaker(this.#durability, fate.durability);
         for (const place of fate.refusedSamples ?? []) this.#refused.add(place);
+        this.#memoryReason ??= fate.memoryReason;
         this.#conflicts.push(fate.conflicts ?? none);
         this.#hasConflicts ||= fate.conflicts !== undefined;
         return;
@@ -87,6 +89,7 @@ export class Tally {
       durability: this.#durability,
       copies: this.#rings[0]!.stored.length,
       ...(refusedSamples.length > 0 ? { refusedSamples } : {}),
+      ...(this.#memoryReason === undefined ? {} : { memoryReason: this.#memoryReason }),
       ...(conflicts.length > 0 ? { conflicts } : {}),
     };
   }

@@ -139,12 +139,24 @@ it("refused samples are reported, and what all members reject is rejected", asyn
     bench.instead.set(nodeId, { write: async () => ({ status: "ok", epoch: 1, value: [rejected] }) });
   }
   expect(await bench.settle(bench.broker("a").coordinator.write([fragment]))).toEqual([rejected]);
-  const part = { status: "stored", durability: "process", copies: 1, refusedSamples: [1] } as const;
+  const part = {
+    status: "stored",
+    durability: "process",
+    copies: 1,
+    refusedSamples: [1],
+    memoryReason: "full",
+  } as const;
   bench.instead.set(first, { write: async () => ({ status: "ok", epoch: 1, value: [part] }) });
   const whole = { status: "stored", durability: "fsync", copies: 1 } as const;
   bench.instead.set(second, { write: async () => ({ status: "ok", epoch: 1, value: [whole] }) });
   const [fate] = await bench.settle(bench.broker("a").coordinator.write([fragment]));
-  expect(fate).toMatchObject({ status: "stored", durability: "process", copies: 2, refusedSamples: [1] });
+  expect(fate).toMatchObject({
+    status: "stored",
+    durability: "process",
+    copies: 2,
+    refusedSamples: [1],
+    memoryReason: "full",
+  });
 });
 
 it("R22: a coordinator on an old epoch learns the newer one, and counts only copies under that", async () => {

@@ -39,6 +39,7 @@ const reasons: Record<Reason, ReasonMessage> = {
   value_out_of_range: ReasonMessage.VALUE_OUT_OF_RANGE,
   value_conflict: ReasonMessage.VALUE_CONFLICT,
   duplicate_series: ReasonMessage.DUPLICATE_SERIES,
+  memory_limit: ReasonMessage.MEMORY_LIMIT,
   series_limit: ReasonMessage.SERIES_LIMIT,
   kind_invalid: ReasonMessage.KIND_INVALID,
   host_not_allowed: ReasonMessage.HOST_NOT_ALLOWED,

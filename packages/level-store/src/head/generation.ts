@@ -77,6 +77,8 @@ export class Generation {
   definedSeries = 0;
   /** The approximate memory of the index that queries have built of it. */
   indexBytes = 0;
+  /** The memory of its hosts that were evicted while it was active. Replaying it would load them all. */
+  evictedBytes = 0;
   minMs: number = Number.POSITIVE_INFINITY;
   /** The earliest and the latest end among the blocks that it has samples of. */
   minBlockEndMs: number = Number.POSITIVE_INFINITY;

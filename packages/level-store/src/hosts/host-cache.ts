@@ -1,4 +1,5 @@
 import type { Fragment } from "@mon/store";
+import { isInternalHost } from "@mon/store/internal";
 import type { WriterHost } from "../write/writer-host.ts";
 import { type HostWriterDeps, writeHosts } from "./host-writer.ts";
 import type { StoredHosts } from "./stored-hosts.ts";
@@ -12,6 +13,8 @@ export interface HostCacheDeps extends HostWriterDeps {
   readonly hostBytesMax: number;
   /** Called exclusively with hosts that are about to be saved and evicted. */
   readonly beforeEviction: (hostIds: readonly string[]) => Promise<void>;
+  /** Removes the series that have ended from memory. */
+  readonly retireSeries: () => Promise<void>;
   /** Runs a task exclusively with all other tasks that remove hosts. */
   readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
   /** Aborts when nothing more is written. */
@@ -28,16 +31,28 @@ const crowdedIdleMs = 360_000;
 const fullIdleMs = 315_000;
 /** The shares of the hosts that are evicted at the limit. The minimum amortises the cost of sorting them. */
 const evictedShare = { min: 1 / 64, max: 1 / 4 } as const;
+/** After no room could be made, that is not tried again for this long. */
+const exhaustedMs = 5_000;
+/** A lower limit would hold next to nothing, so it refuses nothing, and evicts any host instead. */
+const refusingBytesMin = 2 ** 20;
+/** The multiples of the limit up to which known hosts are loaded, and above which a hand-over evicts any host. */
+const reserveShare = 9 / 8;
+const forcedShare = 5 / 4;
+/** The memory of an evicted host, and the limit for those together with the others: a multiple of `hostBytesMax`, with a minimum. */
+const outlines = { bytes: 200, share: 3 / 2, bytesMin: 64 * 2 ** 20 } as const;
 
 /**
  * Keeps the hosts that are being written to in memory, and evicts idle ones. For an evicted host the catalogue keeps an
- * outline, and the rest is in LevelDB. The host is loaded again before its next write.
+ * outline, and the rest is in LevelDB. The host is loaded again before its next write. When the hosts that are being written to
+ * fill the memory, it tells the writer to refuse further ones.
  */
 export class HostCache {
   readonly #deps: HostCacheDeps;
   /** Hosts that are being read back. */
   readonly #loading = new Map<string, Promise<void>>();
   #makingRoom: Promise<void> | undefined;
+  /** When no room could be made; undefined after room was made. */
+  #exhaustedMs: number | undefined;
 
   constructor(deps: HostCacheDeps) {
     this.#deps = deps;
@@ -95,22 +110,106 @@ export class HostCache {
   }
 
   /**
-   * Evicts up to a quarter of the hosts, the least recently written first. If enough hosts are idle, only those are evicted, because
-   * every instant query would read the others back from LevelDB.
+   * Evicts up to a quarter of the hosts, the least recently written first. It leaves those that report regularly, because a fleet reports
+   * in turn, and each report would read its host back. If the memory is still full, the cache is exhausted for a while.
+   *
+   * @param writtenIds - the hosts of the write that needs the room, which stay
+   * @param mustFit - whether that write cannot be refused, so that even regular hosts give way once the limit is far exceeded
    */
-  makeRoom(): Promise<void> {
-    const { catalogue, now } = this.#deps;
-    const evict = (): Promise<void> => {
-      const ordered = catalogue.hostIds().toSorted((a, b) => this.#usedMs(a) - this.#usedMs(b));
-      const oldest = ordered.slice(0, Math.ceil(evictedShare.max * ordered.length));
-      const idleSinceMs = now() - fullIdleMs;
-      const idle = oldest.filter((hostId) => this.#usedMs(hostId) <= idleSinceMs);
-      return this.#evict(idle.length >= evictedShare.min * ordered.length ? idle : oldest);
-    };
-    this.#makingRoom ??= evict().finally(() => {
+  makeRoom(writtenIds: readonly string[], mustFit: boolean): Promise<void> {
+    const isForced = mustFit && this.#isAbove(forcedShare);
+    if (this.#isExhausted && !isForced && Math.abs(this.#deps.now() - this.#exhaustedMs!) < exhaustedMs)
+      return Promise.resolve();
+    this.#makingRoom ??= this.#makeRoom(new Set(writtenIds), isForced).finally(() => {
       this.#makingRoom = undefined;
     });
     return this.#makingRoom;
+  }
+
+  async #makeRoom(writtenIds: ReadonlySet<string>, isForced: boolean): Promise<void> {
+    const { catalogue, now, retireSeries } = this.#deps;
+    for (let isRetired = false; ; isRetired = true) {
+      // One round may not be enough, if the oldest hosts are small.
+      for (let count = catalogue.hostsInMemory + 1; this.isFull && catalogue.hostsInMemory < count; ) {
+        count = catalogue.hostsInMemory;
+        await this.#evict(
+          this.#victims(writtenIds, !this.#canRefuse || (isForced && this.#isAbove(forcedShare))),
+        );
+      }
+      if (!this.isFull || isRetired) break;
+      await retireSeries();
+    }
+    this.#exhaustedMs = this.isFull ? now() : undefined;
+  }
+
+  /** If enough hosts are idle, only those are evicted, because every instant query would read the others back from LevelDB. */
+  #victims(writtenIds: ReadonlySet<string>, isForced: boolean): string[] {
+    const { catalogue, hosts, now } = this.#deps;
+    const idleSinceMs = now() - fullIdleMs;
+    const candidates: { readonly hostId: string; readonly usedMs: number }[] = [];
+    for (const hostId of catalogue.hostIds()) {
+      const usedMs = this.#usedMs(hostId);
+      // An import writes a host many times, and then never again.
+      const isRegular =
+        usedMs > idleSinceMs &&
+        hosts.get(hostId)!.hasReturned &&
+        catalogue.host(hostId)!.lastSeenMs > idleSinceMs;
+      if ((isForced || !isRegular) && !writtenIds.has(hostId)) candidates.push({ hostId, usedMs });
+    }
+    candidates.sort((a, b) => a.usedMs - b.usedMs);
+    const oldest = candidates.slice(0, Math.ceil(evictedShare.max * catalogue.hostsInMemory));
+    const idle = oldest.filter(({ usedMs }) => usedMs <= idleSinceMs);
+    return (idle.length >= evictedShare.min * catalogue.hostsInMemory ? idle : oldest).map(
+      ({ hostId }) => hostId,
+    );
+  }
+
+  #isAbove(share: number): boolean {
+    return this.#deps.catalogue.memoryBytes > share * this.#deps.hostBytesMax;
+  }
+
+  get #canRefuse(): boolean {
+    return this.#deps.hostBytesMax >= refusingBytesMin;
+  }
+
+  get #isExhausted(): boolean {
+    return this.#exhaustedMs !== undefined && this.isFull && this.#canRefuse;
+  }
+
+  /** Whether {@link refusesHost} or {@link refusesSeriesOf} may be true for any host. */
+  get mayRefuse(): boolean {
+    return this.#isExhausted || this.#hasTooManyOutlines;
+  }
+
+  get #hasTooManyOutlines(): boolean {
+    const { catalogue, hostBytesMax } = this.#deps;
+    const bytesMax = Math.max(outlines.share * hostBytesMax, outlines.bytesMin);
+    return (
+      catalogue.memoryBytes + outlines.bytes * catalogue.evicted.size > bytesMax && catalogue.evicted.size > 0
+    );
+  }
+
+  /** Whether a host is not in memory, and has no room there. Known hosts, and those of the broker itself, may use a reserve. */
+  refusesHost(hostId: string): boolean {
+    const { catalogue } = this.#deps;
+    if (catalogue.host(hostId) !== undefined) return false;
+    if (catalogue.evicted.has(hostId) || isInternalHost(hostId))
+      return this.#isExhausted && this.#isAbove(reserveShare);
+    return this.mayRefuse;
+  }
+
+  /** Whether there is no room for new series of a host that is in memory. */
+  refusesSeriesOf(hostId: string): boolean {
+    return this.#isExhausted && (!isInternalHost(hostId) || this.#isAbove(reserveShare));
+  }
+
+  /** Says what fills the memory. */
+  get fullReason(): string {
+    const { catalogue, hostBytesMax } = this.#deps;
+    const held = this.#isExhausted
+      ? `${catalogue.seriesInMemory} series of ${catalogue.hostsInMemory} hosts`
+      : `${catalogue.hosts} hosts, most of them silent but with samples that have not expired,`;
+    return `the store has no memory for more series: ${held} fill its ${Math.round(hostBytesMax / 2 ** 20)} MiB`;
   }
 
   /** Evicts hosts that have not been written to for a while. */
@@ -153,7 +252,12 @@ export class HostCache {
     const evicted = page.filter(
       (hostId) => isStored(hostId) && !catalogue.retired.get(hostId)?.unchecked.size,
     );
+    const { memoryBytes } = catalogue;
     catalogue.evict(evicted);
+    const { active } = this.#deps.journal.head;
+    const unflushed = evicted.filter((hostId) => active.hosts.has(hostId)).length;
+    if (unflushed > 0)
+      active.evictedBytes += ((memoryBytes - catalogue.memoryBytes) * unflushed) / evicted.length;
     for (const hostId of evicted) hosts.delete(hostId);
   }
 }

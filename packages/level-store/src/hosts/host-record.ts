@@ -117,7 +117,7 @@ export function restoreHostState(catalogue: Catalogue, hostId: string, payload: 
       // From here on, the catalogue notes new series as unchecked.
       if (retired !== undefined) catalogue.retired.set(hostId, new RetiredSeries(retired));
     } else if (beginsWithInstance(bytes) || host.retired !== undefined)
-      catalogue.admitBySeries({ hostId, timestampMs, bytes, idHigh: 0, idLow: 0 }, false, decode);
+      catalogue.admitBySeries({ hostId, timestampMs, bytes, idHigh: 0, idLow: 0 }, false, { decode });
     else if (isList) catalogue.addSeriesList(host, timestampMs, bytes);
     else {
       for (const sample of decode(bytes)) {

@@ -117,6 +117,7 @@ export class Resumption {
   #mayHaveRetired({ hostId, bytes }: Fragment, fate: WriteFate): readonly Series[] {
     const retired = this.#deps.catalogue.retired.get(hostId);
     if (fate.status === "retry" || fate.refusedSamples === undefined || retired === undefined) return [];
+    if (fate.memoryReason !== undefined) return [];
     // A late sample makes a retired series look active until it is checked, so the check may make room.
     const mayHaveRoom = retired.unchecked.size > 0;
     const samples = decodeSamples(bytes);

@@ -54,6 +54,8 @@ export interface RetirerDeps extends HostWriterDeps {
  * many series wait for that to retire.
  */
 const growth = { share: 1 / 4, seriesMin: 8_192 } as const;
+/** When the memory is full, this share is enough for a flush. */
+const urgentShare = 1 / 64;
 /** The series that are examined between two turns of the event loop. */
 const seriesPerTurn = 32_768;
 /** The evicted hosts that one call of `pack` loads to retire their series. */
@@ -110,12 +112,22 @@ export class Retirer {
     }
   }
 
-  #examineAll(): Promise<void> {
+  /** Retires all that it can of the hosts in memory, even if that needs a flush. */
+  async retireAll(): Promise<void> {
+    await this.idle();
+    await this.#examineAll(true);
+  }
+
+  #examineAll(isUrgent = false): Promise<void> {
     const { catalogue, exclusively, flush } = this.#deps;
     const run = async (): Promise<void> => {
       this.#seriesMin = catalogue.seriesInMemory;
       const unflushed = await exclusively(() => this.#retireAndSave(catalogue.hostIds()));
-      if (isMuch(unflushed, catalogue.seriesInMemory - unflushed)) await flush();
+      const others = catalogue.seriesInMemory - unflushed;
+      // New series of a host with retired ones cannot retire until a flush has checked them.
+      let waiting = unflushed;
+      for (const { unchecked } of isUrgent ? catalogue.retired.values() : []) waiting += unchecked.size;
+      if (isUrgent ? waiting > urgentShare * others : isMuch(unflushed, others)) await flush();
     };
     this.#running ??= run().finally(() => {
       this.#running = undefined;

@@ -18,6 +18,8 @@ export class WriterHost {
   state: HostState | undefined;
   /** When something was written to it last, by the writer's clock. */
   usedMs: number = Number.NEGATIVE_INFINITY;
+  /** Whether it was written to at two different times, so that it will probably report again. */
+  hasReturned = false;
   /** Counts changes of the host's state. `#storedChanges` is the count that was last saved. */
   #changes = 0;
   #storedChanges = 0;
@@ -61,6 +63,7 @@ export class WriterHost {
 
   /** Records that the host's state is changing. */
   change(nowMs: number): void {
+    this.hasReturned ||= nowMs !== this.usedMs && this.usedMs !== Number.NEGATIVE_INFINITY;
     this.usedMs = nowMs;
     this.#changes++;
   }

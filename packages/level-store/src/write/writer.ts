@@ -3,6 +3,7 @@ import {
   beginsWithInstance,
   type Catalogue,
   columnsProblem,
+  fieldEnd,
   type HostRecords,
   hasColumns,
   lastRowOf,
@@ -91,14 +92,35 @@ export class Writer {
   ): Promise<WriteFate[]> {
     const { catalogue, cache, resumption, retirer } = this.#deps;
     // Ended series make room before live hosts do.
-    if (cache.isFull) await retirer.idle();
-    // Evict only once, because the hosts of this write may exceed the limit by themselves.
-    if (cache.isFull) await cache.makeRoom().catch(() => {});
-    const fates = await this.#write(fragments, isLimited, retry, screen);
+    if (cache.isFull && !cache.mayRefuse) await retirer.idle();
+    // The hosts of this write may then exceed the limit.
+    if (cache.isFull) await cache.makeRoom(hostIdsOf(fragments), !isLimited).catch(() => {});
+    const write = (some: readonly Fragment[]): Promise<WriteFate[]> =>
+      this.#write(some, isLimited, retry, screen);
+    const fates = await (isLimited && cache.mayRefuse
+      ? this.#writeFitting(fragments, write)
+      : write(fragments));
     retirer.beginIfGrown();
     if (catalogue.retired.size > 0 && fates.some((fate) => fate !== stored))
       await resumption.writeRefused(fragments, fates, (again) => this.#write(again, true, retry), retry);
     return fates;
+  }
+
+  /** Rejects the fragments of the hosts that have no room in memory, without keeping anything of those hosts, and writes the others. */
+  async #writeFitting(
+    fragments: readonly Fragment[],
+    write: (fragments: readonly Fragment[]) => Promise<WriteFate[]>,
+  ): Promise<WriteFate[]> {
+    const { cache } = this.#deps;
+    const reason = cache.fullReason;
+    const areRefused = fragments.map(({ hostId }) => cache.refusesHost(hostId));
+    const written = await write(fragments.filter((_, i) => !areRefused[i]));
+    let next = 0;
+    return fragments.map((fragment, i) =>
+      areRefused[i]
+        ? { status: "rejected", reason, memoryReason: reason, refusedSamples: placesOf(fragment) }
+        : written[next++]!,
+    );
   }
 
   async #write(
@@ -167,7 +189,7 @@ export class Writer {
       this.#waitingBytes -= bytes;
     }
     try {
-      await this.#deps.cache.load(fragments.map(({ hostId }) => hostId));
+      await this.#deps.cache.load(hostIdsOf(fragments));
     } catch (failure) {
       return this.#refusal ?? messageOf(failure);
     }
@@ -188,7 +210,8 @@ export class Writer {
    */
   get #isActiveFull(): boolean {
     const { journal, catalogue, generationBytes, hostBytesMax } = this.#deps;
-    const { bytes, indexBytes, definedBytes, definedSeries } = journal.head.active;
+    const { bytes, indexBytes, definedBytes, definedSeries, evictedBytes } = journal.head.active;
+    if (evictedBytes > Math.max(generationBytes, hostBytesMax / 4)) return true;
     const roomMax = Math.min(catalogue.memoryBytes, hostBytesMax / 2, definedRoomMax);
     const seriesBytes = definedBytes + indexBytes;
     const valueBytes = scrapesPerGeneration * Float64Array.BYTES_PER_ELEMENT * definedSeries;
@@ -222,29 +245,29 @@ export class Writer {
     try {
       assertInstant(timestampMs);
       host = known ?? hostOf(hosts, hostId, hostHash);
+      // The catalogue has read it back.
+      if (host.changes === 0 && catalogue.host(hostId) !== undefined) host.hasReturned = true;
     } catch (error) {
       return rejected(error);
     }
     host.change(nowMs);
+    const isFull = isLimited && this.#deps.cache.refusesSeriesOf(hostId);
     if (hasColumns(fragment) || slotsOf(fragment) !== undefined || beginsWithInstance(fragment.bytes))
-      return this.#addBySeries(fragment, host, isLimited);
+      return this.#addBySeries(fragment, host, isLimited, isFull);
     journal.append(host, timestampMs, fragment.bytes, layout);
     try {
       if (!isLimited) {
         host.addUnrecorded(catalogue.observe(fragment).newSeries);
         return stored;
       }
-      const admission = catalogue.admit(fragment, host.state);
+      const admission = catalogue.admit(fragment, host.state, isFull);
       host.state = admission.host;
       host.addUnrecorded(admission.newSeries);
       if (admission.fragment === fragment) return stored;
-      const { refusedSamples } = admission;
       journal.undo(host);
-      if (admission.fragment === undefined) {
-        return { status: "rejected", reason: catalogue.limitReason, refusedSamples };
-      }
-      journal.append(host, timestampMs, admission.fragment.bytes, undefined);
-      return { ...stored, refusedSamples };
+      if (admission.fragment !== undefined)
+        journal.append(host, timestampMs, admission.fragment.bytes, undefined);
+      return this.#limitedFate(admission, isFull);
     } catch (error) {
       journal.undo(host);
       return rejected(error);
@@ -254,24 +277,42 @@ export class Writer {
   /**
    * Adds a scrape series by series. Layouts do not help, because each series names its host and scrapes are split arbitrarily.
    */
-  #addBySeries(given: Fragment, host: WriterHost, isLimited: boolean): WriteFate {
+  #addBySeries(given: Fragment, host: WriterHost, isLimited: boolean, isFull: boolean): WriteFate {
     const { catalogue, journal } = this.#deps;
     const reason = hasColumns(given) ? columnsProblem(given) : undefined;
     if (reason !== undefined) return { status: "rejected", reason };
     let admission: SlotAdmission;
     try {
-      admission = catalogue.admitBySeries(given, isLimited);
+      admission = catalogue.admitBySeries(given, isLimited, isFull ? { isFull } : undefined);
     } catch (error) {
       return rejected(error);
     }
     const { fragment, found, refusedSamples } = admission;
-    if (fragment === undefined) return { status: "rejected", reason: catalogue.limitReason, refusedSamples };
+    if (fragment === undefined) return this.#limitedFate(admission, isFull);
     const admitted = hasColumns(given) ? withoutSamples(given, refusedSamples) : fragment;
     journal.appendReferences(host, admitted, found);
     // The catalogue needs only the first timestamp and the last values.
     if (hasColumns(admitted)) catalogue.admitBySeries(lastRowOf(admitted), false);
-    return fragment === given ? stored : { ...stored, refusedSamples };
+    return fragment === given ? stored : this.#limitedFate(admission, isFull);
   }
+
+  /** Returns the result for a fragment of which samples were refused. */
+  #limitedFate({ fragment, refusedSamples }: Omit<SlotAdmission, "found">, isFull: boolean): WriteFate {
+    const reason = isFull ? this.#deps.cache.fullReason : this.#deps.catalogue.limitReason;
+    const refused = { refusedSamples, ...(isFull && { memoryReason: reason }) };
+    return fragment === undefined ? { status: "rejected", reason, ...refused } : { ...stored, ...refused };
+  }
+}
+
+function hostIdsOf(fragments: readonly Fragment[]): string[] {
+  return fragments.map(({ hostId }) => hostId);
+}
+
+/** Returns the indexes of all samples of a fragment. */
+function placesOf({ bytes }: Fragment): number[] {
+  const places: number[] = [];
+  for (let at = 0; at < bytes.length; at = fieldEnd(bytes, at)) places.push(places.length);
+  return places;
 }
 
 function retried(fragments: readonly Fragment[], fate: WriteFate): WriteFate[] {

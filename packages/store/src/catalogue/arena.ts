@@ -36,11 +36,13 @@ export class Block {
     if (this.end + size + spareBytes > this.bytes.length) return false;
     this.end += size;
     this.liveBytes += size;
+    this.arena.liveBytes += size;
     return true;
   }
 
   giveBack(size: number): void {
     this.liveBytes -= size;
+    this.arena.liveBytes -= size;
   }
 }
 
@@ -49,6 +51,8 @@ export class Block {
  * block when no owner refers to it.
  */
 export class Arena {
+  /** The size of all regions that were not given back. */
+  liveBytes = 0;
   /** The block of owners that have no region yet. */
   readonly empty: Block = new Block(this, 0);
   #open: Block = this.empty;

@@ -27,13 +27,13 @@ import { keySteps, lookSteps, StepBudget, turnSteps } from "./turns.ts";
 /** Series lists remembered for each host. A host that sends more of them costs a decode for each report. */
 const seriesListsPerHost = 8;
 
-/** The approximate memory use of a host and of a series, in bytes. */
-const hostBytes = 3_000;
-const seriesBytes = 600;
+/** The approximate memory use of a host, with what its store keeps for it, and of a series with many labels, in bytes. */
+const hostBytes = 900;
+const seriesBytes = 700;
 /** The additional memory for each host that has a series: the newest value, and an entry in two lists. */
 const hostSeriesBytes = 24;
 
-/** Returns an upper bound on what a host with this many series adds to {@link Catalogue.memoryBytes}. */
+/** Estimates what a host with this many series adds to {@link Catalogue.memoryBytes}. */
 export function hostMemoryBytes(series: number): number {
   return hostBytes + series * (seriesBytes + hostSeriesBytes);
 }
@@ -58,6 +58,13 @@ export interface Admission extends Observation {
 export interface SlotAdmission extends Omit<Admission, "newSeries"> {
   /** The dictionary slots of the samples in `fragment`, if there is one. */
   readonly found: SampleSlots;
+}
+
+export interface SlotAdmissionOptions {
+  /** Whether all new series are refused, if the limits are enforced. */
+  readonly isFull?: boolean;
+  /** Replaces `decodeSamples`, for bytes that are known to be valid. */
+  readonly decode?: (bytes: Uint8Array) => readonly Sample[];
 }
 
 export interface CatalogueOptions {
@@ -97,6 +104,8 @@ const droppedPerPart = turnSteps / dropSteps;
 const noSeries: readonly Series[] = [];
 const noSamples: readonly number[] = [];
 const noCounts: SeriesCounts = { size: 0, withInstance: 0 };
+const noRoom: SeriesLimits = { maxSeriesPerHost: 0, maxSeriesPerSource: 0 };
+const noOptions: SlotAdmissionOptions = {};
 
 /**
  * The hosts of a store, their series and their last values, in memory, with an index of series by name and label.
@@ -158,7 +167,9 @@ export class Catalogue {
 
   /** The approximate memory use of the hosts in memory, in bytes. */
   get memoryBytes(): number {
-    return this.#hosts.size * hostBytes + this.table.size * seriesBytes + this.#series * hostSeriesBytes;
+    const { slots, texts } = this.#dictionaryMemory;
+    const ofHosts = this.#hosts.size * hostBytes + this.#series * hostSeriesBytes;
+    return ofHosts + this.table.memoryBytes + slots.liveBytes + texts.liveBytes;
   }
 
   /** The number of series of all hosts. A series that several hosts share counts once for each. O(hosts with retired series). */
@@ -285,9 +296,10 @@ export class Catalogue {
    * concurrently may exceed its limit, and the excess is counted (R28).
    *
    * @param last - the host's state from an earlier admission, which saves a lookup
+   * @param isFull - whether all new series are refused
    * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
    */
-  admit(fragment: Fragment, last?: HostState): Admission {
+  admit(fragment: Fragment, last?: HostState, isFull = false): Admission {
     assertInstant(fragment.timestampMs);
     const known = last === undefined || last.isForgotten ? this.#hosts.get(fragment.hostId) : last;
     if (known !== undefined && updateRepeated(known.seriesLists, fragment)) {
@@ -295,7 +307,7 @@ export class Catalogue {
       return { fragment, host: known, newSeries: noSeries, refusedSamples: noSamples };
     }
     const samples = decodeSamples(fragment.bytes);
-    const refusedSamples = this.#beyondLimit(known, samples, fragment.timestampMs);
+    const refusedSamples = this.#beyondLimit(known, samples, fragment.timestampMs, isFull);
     if (refusedSamples.length === 0)
       return { fragment, refusedSamples, ...this.#observeNew(fragment, samples) };
     const host = known ?? this.ensureHost(fragment.hostId);
@@ -309,13 +321,12 @@ export class Catalogue {
    * host's dictionary, unless the fragment has slots of that dictionary. Only a fragment with a series that is not there is decoded.
    *
    * @param isLimited - whether to enforce the host's series limit
-   * @param decode - replaces `decodeSamples`, for bytes that are known to be valid
    * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
    */
   admitBySeries(
     fragment: Fragment,
     isLimited: boolean,
-    decode: (bytes: Uint8Array) => readonly Sample[] = decodeSamples,
+    { isFull = false, decode = decodeSamples }: SlotAdmissionOptions = noOptions,
   ): SlotAdmission {
     const { hostId, timestampMs } = fragment;
     assertInstant(timestampMs);
@@ -326,7 +337,7 @@ export class Catalogue {
     const found = given?.dictionary === dictionary ? given : dictionary.find(fragment.bytes);
     const samples = found.isKnown ? [] : decode(fragment.bytes);
     const refusedSamples =
-      isLimited && !found.isKnown ? this.#beyondLimit(known, samples, timestampMs) : noSamples;
+      isLimited && !found.isKnown ? this.#beyondLimit(known, samples, timestampMs, isFull) : noSamples;
     const host = known ?? this.ensureHost(hostId);
     if (refusedSamples.length > 0) {
       const rest = without(fragment, samples, refusedSamples);
@@ -353,7 +364,12 @@ export class Catalogue {
     host: HostState | undefined,
     samples: readonly Sample[],
     timestampMs: number,
+    isFull: boolean,
   ): readonly number[] {
+    if (isFull) {
+      const newPlaces = [...samples.keys()].filter((place) => host?.series.has(samples[place]!) !== true);
+      return refusedSamplesOf(new SeriesRoom(noCounts, noRoom), samples, newPlaces);
+    }
     const retired = host?.retired?.countMin ?? 0;
     const withRetired = ({ size, withInstance }: SeriesCounts = noCounts): SeriesCounts => ({
       size: size + retired,

@@ -26,6 +26,9 @@ export class LabelValue {
 
 type Values = Map<string, LabelValue>;
 
+/** The approximate memory of a value without its text. */
+const valueBytes = 200;
+
 /** Gives an index access to the series by number. */
 export interface SeriesSource {
   /** An exclusive upper bound on the series numbers. */
@@ -45,6 +48,12 @@ export class LabelIndex {
   readonly #names: Values = new Map();
   readonly #labels: Map<string, Values> = new Map();
   #symbols = 0;
+  #valueBytes = 0;
+
+  /** The approximate memory of the distinct values, without their postings. */
+  get memoryBytes(): number {
+    return this.#valueBytes;
+  }
 
   /** Returns the entry for a metric name, as a value of `__name__`, and creates it if necessary. */
   ensureName(name: string): LabelValue {
@@ -65,6 +74,7 @@ export class LabelIndex {
     if (known === undefined) {
       known = new LabelValue({ name, value }, this.#symbols++);
       values.set(value, known);
+      this.#valueBytes += valueBytes + value.length;
     }
     return known;
   }
@@ -102,6 +112,7 @@ export class LabelIndex {
       value.series = withoutPostings(value.series!, own);
       if (value.series !== undefined) continue;
       values.delete(value.label.value);
+      this.#valueBytes -= valueBytes + value.label.value.length;
       if (values.size === 0 && values !== this.#names) this.#labels.delete(value.label.name);
     }
   }

@@ -2,6 +2,7 @@ import type { Condition } from "../matcher/matcher.ts";
 import type { Kind, Label, Series } from "../sample/sample.ts";
 import { LabelIndex, type LabelValue } from "./label-index.ts";
 import { countOf, hasPosting, itemsOf, type Postings, withoutPostings, withPosting } from "./postings.ts";
+import { hasInstance } from "./series-limits.ts";
 import { SharedLists } from "./shared-lists.ts";
 import type { InTurns, StepBudget } from "./turns.ts";
 
@@ -33,6 +34,12 @@ export class SeriesTable {
   /** For each series number, the kinds other than the table's that the series has on some hosts, with the number of those hosts. */
   readonly #otherKinds: Map<number, Map<Kind, number>> = new Map();
   #generation = 0;
+  #seriesBytes = 0;
+
+  /** The approximate memory of the series and their index, without the lists of their hosts. */
+  get memoryBytes(): number {
+    return this.#seriesBytes + this.index.memoryBytes;
+  }
 
   /** How many series there are. */
   get size(): number {
@@ -111,6 +118,7 @@ export class SeriesTable {
     this.#series[number] = { name: nameValue.label.value, labels: this.#listOf(values, number), kind };
     this.#hosts[number] = undefined;
     this.#size++;
+    this.#seriesBytes += memoryOf(labels);
     this.#hash(number, hash);
     nameValue.add(number);
     for (const value of values) value.add(number);
@@ -212,6 +220,7 @@ export class SeriesTable {
     this.index.removeAll(Int32Array.from(orphans).sort(), this);
     for (const number of orphans) {
       this.#unhash(number);
+      this.#seriesBytes -= memoryOf(this.at(number).labels);
       this.#series[number] = undefined;
     }
     this.#size -= orphans.length;
@@ -282,6 +291,11 @@ export class SeriesTable {
   #next(slot: number): number {
     return (slot + 1) & (this.#slots.length - 1);
   }
+}
+
+/** A series without a label `instance` is usually in a layout too, which has its text twice. */
+function memoryOf(labels: readonly Label[]): number {
+  return 130 + 13 * labels.length + (hasInstance({ labels }) ? 0 : 200);
 }
 
 /** Mixes a label value into the hash of a series. */

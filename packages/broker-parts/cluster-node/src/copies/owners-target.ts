@@ -34,7 +34,7 @@ export class OwnersTarget implements RestoreTarget {
         else if (fate.refusedSamples !== undefined)
           throw new StoreError(
             "STORE_UNUSABLE",
-            "a host has more series than its limit: raise limits.seriesPerHostMax",
+            fate.memoryReason ?? "a host has more series than its limit: raise limits.seriesPerHostMax",
           );
       }
       if (again === undefined) return receipt;

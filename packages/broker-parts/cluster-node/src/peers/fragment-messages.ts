@@ -93,18 +93,23 @@ export function fateMessages(fates: readonly WriteFate[]): MessageInitShape<type
 function fateMessage(fate: WriteFate): MessageInitShape<typeof ForwardedFateSchema> {
   switch (fate.status) {
     case "stored": {
-      const { durability, copies, refusedSamples = [], conflicts = [] } = fate;
+      const { durability, copies, refusedSamples = [], memoryReason = "", conflicts = [] } = fate;
       return {
         durability: durabilityMessage(durability),
         copies,
         refusedSamples: [...refusedSamples],
+        memoryReason,
         conflicts: [...conflicts],
       };
     }
     case "retry":
       return { reason: fate.reason, retryDelayMs: BigInt(Math.max(1, Math.ceil(fate.retryDelayMs))) };
     case "rejected":
-      return { reason: fate.reason, refusedSamples: [...(fate.refusedSamples ?? [])] };
+      return {
+        reason: fate.reason,
+        refusedSamples: [...(fate.refusedSamples ?? [])],
+        memoryReason: fate.memoryReason ?? "",
+      };
     default:
       return fate satisfies never;
   }
@@ -127,12 +132,14 @@ function fateFromMessage({
   durability: named,
   copies,
   refusedSamples,
+  memoryReason,
   conflicts,
   reason,
   retryDelayMs,
 }: ForwardedFate): WriteFate {
   const durability = durabilities[named];
-  const refused = refusedSamples.length === 0 ? {} : { refusedSamples };
+  const refused =
+    refusedSamples.length === 0 ? {} : { refusedSamples, ...(memoryReason !== "" && { memoryReason }) };
   if (durability !== undefined)
     return { status: "stored", durability, copies, ...refused, ...(conflicts.length > 0 && { conflicts }) };
   if (retryDelayMs > 0n) return { status: "retry", reason, retryDelayMs: Number(retryDelayMs) };

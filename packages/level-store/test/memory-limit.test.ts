@@ -1,0 +1,123 @@
+import { type Fragment, fragmentFromSamples, type WriteFate } from "@mon/store";
+import { expect, it, vi } from "vitest";
+import { StoredHosts } from "../src/hosts/stored-hosts.ts";
+import type { LevelStore, LevelStoreOptions } from "../src/index.ts";
+import { collect } from "./contents.ts";
+import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
+
+const hostBytesMax = 1_100_000;
+const hourMs = 3_600_000;
+
+const range = (count: number, first = 0) => Array.from({ length: count }, (_, i) => first + i);
+
+function reportOf(hostId: string, timestampMs: number, pods: readonly number[], isScraped = true): Fragment {
+  const labelsOf = (pod: number) => ({ ...(isScraped && { instance: hostId }), pod: `${hostId}-${pod}` });
+  return fragmentFromSamples(
+    hostId,
+    timestampMs,
+    pods.map((pod) => ({ name: "m", labels: labelsOf(pod), value: 1 })),
+  );
+}
+
+async function open(options: LevelStoreOptions = {}) {
+  const clock = { ms: t0 };
+  const directory = await temporaryDirectory();
+  const deps = { now: () => clock.ms, options: { hostBytesMax, ...options } };
+  return { clock, directory, deps, store: await openStore(directory, deps) };
+}
+
+/** Writes a report of each device, in batches. */
+async function writeDevices(
+  store: LevelStore,
+  devices: readonly number[],
+  timestampMs: number,
+  isScraped = true,
+) {
+  const fates: WriteFate[] = [];
+  for (let at = 0; at < devices.length; at += 50) {
+    const batch = devices.slice(at, at + 50);
+    fates.push(
+      ...(await store.write(batch.map((i) => reportOf(`device-${i}`, timestampMs, [0], isScraped)))),
+    );
+  }
+  return fates;
+}
+
+async function samplesIn(store: LevelStore) {
+  const found = await collect(store.select({ range: { startMs: t0 - 48 * hourMs, endMs: t0 + hourMs } }));
+  return found.flatMap(({ runs }) => runs).reduce((sum, { values }) => sum + values.length, 0);
+}
+
+const storedIn = (fates: readonly WriteFate[]) =>
+  fates.flatMap(({ status }, i) => (status === "stored" ? i : []));
+
+it.each([true, false])(
+  "keeps the devices that fit, and refuses the others each time (scraped: %s)",
+  async (isScraped) => {
+    const { store, clock, directory, deps } = await open();
+    const rounds: WriteFate[][] = [];
+    for (let round = 0; round < 3; round++, clock.ms += 15_000)
+      rounds.push(await writeDevices(store, range(2_000), clock.ms, isScraped));
+    const read = vi.spyOn(StoredHosts.prototype, "fillsOf");
+    rounds.push(await writeDevices(store, range(2_500), clock.ms, isScraped));
+    expect(read).not.toHaveBeenCalled();
+    read.mockRestore();
+
+    const kept = storedIn(rounds[3]!);
+    expect(kept).toEqual(storedIn(rounds[2]!));
+    expect(kept.length).toBeGreaterThan(600);
+    expect(rounds[3]!.at(-1)).toMatchObject({
+      status: "rejected",
+      refusedSamples: [0],
+      memoryReason: `the store has no memory for more series: ${kept.length} series of ${kept.length} hosts fill its 1 MiB`,
+    });
+    expect(await store.stats()).toMatchObject({ hosts: 2_000, hostsInMemory: kept.length });
+    const acknowledged = storedIn(rounds.flat()).length;
+    expect(await samplesIn(store)).toBe(acknowledged);
+    expect(await samplesIn(await openStore(await copyOf(directory), deps))).toBe(acknowledged);
+
+    clock.ms += 320_000;
+    expect(storedIn(await writeDevices(store, range(500, 2_000), clock.ms, isScraped))).toHaveLength(500);
+  },
+);
+
+it("refuses only the new series of a target that fills the memory", async () => {
+  const { store, clock } = await open();
+  for (let first = 0; first < 5_000; first += 500)
+    await store.write([reportOf("big", ++clock.ms, range(500, first))]);
+  const { series } = await store.stats();
+  expect(series).toBeLessThan(3_500);
+  const [fate] = await store.write([reportOf("big", ++clock.ms, [0, 9_999])]);
+  expect(fate).toMatchObject({
+    status: "stored",
+    refusedSamples: [1],
+    memoryReason: expect.stringContaining(`${series} series`),
+  });
+  expect(await samplesIn(store)).toBe(series + 1);
+});
+
+it("takes any number of hosts that report once, and does not load them all when it opens again", async () => {
+  const { store, directory, deps } = await open({ generationBytes: 1_000_000 });
+  expect(storedIn(await writeDevices(store, range(6_000), t0))).toHaveLength(6_000);
+  const reopened = await openStore(await copyOf(directory), deps);
+  const { hosts, hostsInMemory } = await reopened.stats();
+  expect([hosts, hostsInMemory < 3_000]).toEqual([6_000, true]);
+});
+
+it("takes the history of more hosts than fit", async () => {
+  const { store, clock } = await open();
+  for (const hoursAgo of [3, 2, 1]) {
+    clock.ms += 1_000;
+    expect(storedIn(await writeDevices(store, range(1_500), t0 - hoursAgo * hourMs))).toHaveLength(1_500);
+  }
+});
+
+it("retires the ended series of a live host before it refuses new ones", async () => {
+  const { store, clock } = await open();
+  await store.write([reportOf("node", t0, [0])]);
+  for (let first = 500; first < 6_000; first += 500) {
+    clock.ms += 1_000;
+    const [fate] = await store.write([reportOf("node", t0 - 10 * hourMs + first, range(500, first))]);
+    expect(fate).toEqual({ status: "stored", durability: "fsync", copies: 1 });
+  }
+});
