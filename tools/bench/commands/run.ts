@@ -71,7 +71,7 @@ export async function timeSteps({ data, brokers: count, installed, only, onTimin
     httpUrl,
     grpcUrl: `http://127.0.0.1:${brokers[0]!.grpcPort}`,
     isCluster: count > 1,
-    host: JSON.parse(await request("GET", `${httpUrl}/api/v1/hosts`)).hosts[0].key,
+    host: JSON.parse(await request("GET", `${httpUrl}/api/v1/hosts`)).hosts[0].hostId,
     installed,
     folder: temp.path,
   };

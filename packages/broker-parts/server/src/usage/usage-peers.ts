@@ -1,8 +1,7 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Client, ConnectRouter } from "@connectrpc/connect";
 import { ConnectError } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
-import { type ListUsageResponseSchema, UsagePeerService } from "@mon/proto/internal";
+import { UsagePeerService } from "@mon/proto/internal";
 import {
   callPeers,
   type MemberGate,
@@ -13,9 +12,9 @@ import {
   peersOf,
   servePeers,
 } from "@mon/rpc";
-import { decodeSamples } from "@mon/store";
-import { encodeSamples, type HostUsage, type SeriesUsage, type UsageSelector } from "@mon/store/internal";
+import type { HostUsage, UsageSelector } from "@mon/store/internal";
 import type { LimitedHostFacts } from "../health/facts.ts";
+import { hostsOfMessage, usageMessages } from "./usage-messages.ts";
 
 /** What usage needs of the cluster that the broker is a member of. */
 export interface UsageCluster extends PeerCluster<typeof UsagePeerService> {
@@ -28,8 +27,6 @@ export interface OwnUsage {
   limitedHosts(): Promise<readonly LimitedHostFacts[]>;
 }
 
-/** Maximum number of series per message, and maximum total length of their labels. */
-const messageMax = { series: 2_000, length: 200_000 } as const;
 /** The timeout is short because the status must be available even if a member does not respond. */
 const limitedCall = { timeoutMs: 1_500 } as const;
 
@@ -67,33 +64,23 @@ export class UsagePeers {
   }
 
   async *#usageOf(id: string, { matchers, atMs, signal }: UsageSelector): AsyncGenerator<HostUsage> {
-    const request = { nodeId: this.#cluster.nodeId, matchers: matcherMessages(matchers), atMs: BigInt(atMs) };
-    let host: (HostUsage & { readonly series: SeriesUsage[] }) | undefined;
+    const { nodeId } = this.#cluster;
+    const request = {
+      nodeId,
+      matchers: matcherMessages(matchers),
+      atMs: BigInt(atMs),
+      takesFurtherHosts: true,
+    };
+    let host: ReturnType<typeof hostsOfMessage>[number] | undefined;
     try {
-      for await (const part of this.#peers.peerOf(id).listUsage(request, signal && { signal })) {
-        if (host?.hostId !== part.hostId) {
+      for await (const message of this.#peers.peerOf(id).listUsage(request, signal && { signal })) {
+        for (const part of hostsOfMessage(message)) {
+          if (host?.hostId === part.hostId) {
+            host.series.push(...part.series);
+            continue;
+          }
           if (host !== undefined) yield host;
-          host = {
-            hostId: part.hostId,
-            series: [],
-            recentMs: part.recentMs,
-            missing: part.missing.map((reason) => `${id}: ${reason}`),
-          };
-        }
-        for (const { name, labels, kind, value: i } of part.series.length === 0
-          ? []
-          : decodeSamples(part.series)) {
-          host.series.push({
-            series: { name, labels, kind },
-            bytes: part.bytes[i]!,
-            recentSamples: part.recentSamples[i]!,
-            hasToday: part.today[i]!,
-            hasYesterday: part.yesterday[i]!,
-            packedBytes: part.packedBytes[i],
-            packedMs: part.packedMs[i],
-            firstMs: part.firstMs[i],
-            lastMs: part.lastMs[i],
-          });
+          host = { ...part, missing: part.missing.map((reason) => `${id}: ${reason}`) };
         }
       }
       if (host !== undefined) yield host;
@@ -108,47 +95,12 @@ export class UsagePeers {
 /** Adds the service to the peer port. */
 export function addUsagePeerService(router: ConnectRouter, gate: MemberGate, own: OwnUsage): void {
   servePeers(router, gate, UsagePeerService, {
-    async *listUsage({ matchers, atMs }, context) {
+    async *listUsage({ matchers, atMs, takesFurtherHosts }, context) {
       const selector = { matchers: matchersOf(matchers), atMs: Number(atMs), signal: context.signal };
-      for await (const host of own.usage(selector)) yield* messagesOf(host);
+      yield* usageMessages(own.usage(selector), takesFurtherHosts);
     },
     async listLimitedHosts() {
       return { hosts: [...(await own.limitedHosts())] };
     },
   });
-}
-
-function* messagesOf({
-  hostId,
-  series,
-  recentMs,
-  missing,
-}: HostUsage): Generator<MessageInitShape<typeof ListUsageResponseSchema>> {
-  let end = 0;
-  do {
-    const start = end;
-    for (
-      let length = 0;
-      end < series.length && end - start < messageMax.series && length < messageMax.length;
-      end++
-    ) {
-      const { name, labels } = series[end]!.series;
-      length += labels.reduce((sum, label) => sum + label.name.length + label.value.length, name.length);
-    }
-    const rows = series.slice(start, end);
-    yield {
-      hostId,
-      series: encodeSamples(rows.map((row, value) => ({ ...row.series, value, flags: 0 }))),
-      bytes: rows.map((row) => row.bytes),
-      recentSamples: rows.map((row) => row.recentSamples),
-      today: rows.map((row) => row.hasToday),
-      yesterday: rows.map((row) => row.hasYesterday),
-      packedBytes: rows.map((row) => row.packedBytes ?? 0),
-      packedMs: rows.map((row) => row.packedMs ?? 0),
-      firstMs: rows.map((row) => row.firstMs ?? Number.POSITIVE_INFINITY),
-      lastMs: rows.map((row) => row.lastMs ?? Number.NEGATIVE_INFINITY),
-      recentMs,
-      missing: [...missing],
-    };
-  } while (end < series.length);
 }

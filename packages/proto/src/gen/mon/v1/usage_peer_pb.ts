@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/usage_peer.proto.
  */
 export const file_mon_v1_usage_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chdtb24vdjEvdXNhZ2VfcGVlci5wcm90bxIGbW9uLnYxIlUKEExpc3RVc2FnZVJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIhCghtYXRjaGVycxgCIAMoCzIPLm1vbi52MS5NYXRjaGVyEg0KBWF0X21zGAMgASgDIu0BChFMaXN0VXNhZ2VSZXNwb25zZRIPCgdob3N0X2lkGAEgASgJEg4KBnNlcmllcxgCIAEoDBINCgVieXRlcxgDIAMoARIWCg5yZWNlbnRfc2FtcGxlcxgEIAMoDRINCgV0b2RheRgFIAMoCBIRCgl5ZXN0ZXJkYXkYBiADKAgSEQoJcmVjZW50X21zGAcgASgBEg8KB21pc3NpbmcYCCADKAkSFAoMcGFja2VkX2J5dGVzGAkgAygBEhEKCXBhY2tlZF9tcxgKIAMoARIQCghmaXJzdF9tcxgLIAMoARIPCgdsYXN0X21zGAwgAygBIioKF0xpc3RMaW1pdGVkSG9zdHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkiPgoYTGlzdExpbWl0ZWRIb3N0c1Jlc3BvbnNlEiIKBWhvc3RzGAEgAygLMhMubW9uLnYxLkxpbWl0ZWRIb3N0InYKC0xpbWl0ZWRIb3N0Eg8KB2hvc3RfaWQYASABKAkSDwoHc2FtcGxlcxgCIAEoARIOCgZtZXRyaWMYAyABKAkSDQoFbGFiZWwYBCABKAkSDgoGdmFsdWVzGAUgASgNEhYKDmxhcmdlc3RfbWV0cmljGAYgASgJMq0BChBVc2FnZVBlZXJTZXJ2aWNlEkIKCUxpc3RVc2FnZRIYLm1vbi52MS5MaXN0VXNhZ2VSZXF1ZXN0GhkubW9uLnYxLkxpc3RVc2FnZVJlc3BvbnNlMAESVQoQTGlzdExpbWl0ZWRIb3N0cxIfLm1vbi52MS5MaXN0TGltaXRlZEhvc3RzUmVxdWVzdBogLm1vbi52MS5MaXN0TGltaXRlZEhvc3RzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_query]);
+  fileDesc("Chdtb24vdjEvdXNhZ2VfcGVlci5wcm90bxIGbW9uLnYxInIKEExpc3RVc2FnZVJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIhCghtYXRjaGVycxgCIAMoCzIPLm1vbi52MS5NYXRjaGVyEg0KBWF0X21zGAMgASgDEhsKE3Rha2VzX2Z1cnRoZXJfaG9zdHMYBCABKAgingIKEUxpc3RVc2FnZVJlc3BvbnNlEg8KB2hvc3RfaWQYASABKAkSDgoGc2VyaWVzGAIgASgMEg0KBWJ5dGVzGAMgAygBEhYKDnJlY2VudF9zYW1wbGVzGAQgAygNEg0KBXRvZGF5GAUgAygIEhEKCXllc3RlcmRheRgGIAMoCBIRCglyZWNlbnRfbXMYByABKAESDwoHbWlzc2luZxgIIAMoCRIUCgxwYWNrZWRfYnl0ZXMYCSADKAESEQoJcGFja2VkX21zGAogAygBEhAKCGZpcnN0X21zGAsgAygBEg8KB2xhc3RfbXMYDCADKAESLwoNZnVydGhlcl9ob3N0cxgNIAMoCzIYLm1vbi52MS5GdXJ0aGVySG9zdFVzYWdlIkYKEEZ1cnRoZXJIb3N0VXNhZ2USDwoHaG9zdF9pZBgBIAEoCRIOCgZzZXJpZXMYAiABKAwSEQoJcmVjZW50X21zGAMgASgBIioKF0xpc3RMaW1pdGVkSG9zdHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkiPgoYTGlzdExpbWl0ZWRIb3N0c1Jlc3BvbnNlEiIKBWhvc3RzGAEgAygLMhMubW9uLnYxLkxpbWl0ZWRIb3N0InYKC0xpbWl0ZWRIb3N0Eg8KB2hvc3RfaWQYASABKAkSDwoHc2FtcGxlcxgCIAEoARIOCgZtZXRyaWMYAyABKAkSDQoFbGFiZWwYBCABKAkSDgoGdmFsdWVzGAUgASgNEhYKDmxhcmdlc3RfbWV0cmljGAYgASgJMq0BChBVc2FnZVBlZXJTZXJ2aWNlEkIKCUxpc3RVc2FnZRIYLm1vbi52MS5MaXN0VXNhZ2VSZXF1ZXN0GhkubW9uLnYxLkxpc3RVc2FnZVJlc3BvbnNlMAESVQoQTGlzdExpbWl0ZWRIb3N0cxIfLm1vbi52MS5MaXN0TGltaXRlZEhvc3RzUmVxdWVzdBogLm1vbi52MS5MaXN0TGltaXRlZEhvc3RzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_query]);
 
 /**
  * Which series to list.
@@ -40,6 +40,13 @@ export type ListUsageRequest = Message<"mon.v1.ListUsageRequest"> & {
    * @generated from field: int64 at_ms = 3;
    */
   atMs: bigint;
+
+  /**
+   * Whether the caller reads `further_hosts`.
+   *
+   * @generated from field: bool takes_further_hosts = 4;
+   */
+  takesFurtherHosts: boolean;
 };
 
 /**
@@ -50,7 +57,7 @@ export const ListUsageRequestSchema: GenMessage<ListUsageRequest> = /*@__PURE__*
   messageDesc(file_mon_v1_usage_peer, 0);
 
 /**
- * Some series of one host. The lists have one entry for each series.
+ * Some series of one or more hosts. The lists have one entry for each series.
  *
  * @generated from message mon.v1.ListUsageResponse
  */
@@ -138,6 +145,13 @@ export type ListUsageResponse = Message<"mon.v1.ListUsageResponse"> & {
    * @generated from field: repeated double last_ms = 12;
    */
   lastMs: number[];
+
+  /**
+   * The hosts that follow the first. Their series are in the same lists.
+   *
+   * @generated from field: repeated mon.v1.FurtherHostUsage further_hosts = 13;
+   */
+  furtherHosts: FurtherHostUsage[];
 };
 
 /**
@@ -146,6 +160,41 @@ export type ListUsageResponse = Message<"mon.v1.ListUsageResponse"> & {
  */
 export const ListUsageResponseSchema: GenMessage<ListUsageResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_usage_peer, 1);
+
+/**
+ * Some series of one host, with the meanings of the fields of `ListUsageResponse`.
+ *
+ * @generated from message mon.v1.FurtherHostUsage
+ */
+export type FurtherHostUsage = Message<"mon.v1.FurtherHostUsage"> & {
+  /**
+   * The host.
+   *
+   * @generated from field: string host_id = 1;
+   */
+  hostId: string;
+
+  /**
+   * The series as canonical samples.
+   *
+   * @generated from field: bytes series = 2;
+   */
+  series: Uint8Array;
+
+  /**
+   * The time that the recent samples cover, in milliseconds.
+   *
+   * @generated from field: double recent_ms = 3;
+   */
+  recentMs: number;
+};
+
+/**
+ * Describes the message mon.v1.FurtherHostUsage.
+ * Use `create(FurtherHostUsageSchema)` to create a new message.
+ */
+export const FurtherHostUsageSchema: GenMessage<FurtherHostUsage> = /*@__PURE__*/
+  messageDesc(file_mon_v1_usage_peer, 2);
 
 /**
  * Asks for the hosts that are at a series limit.
@@ -166,7 +215,7 @@ export type ListLimitedHostsRequest = Message<"mon.v1.ListLimitedHostsRequest"> 
  * Use `create(ListLimitedHostsRequestSchema)` to create a new message.
  */
 export const ListLimitedHostsRequestSchema: GenMessage<ListLimitedHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_usage_peer, 2);
+  messageDesc(file_mon_v1_usage_peer, 3);
 
 /**
  * The hosts with the most rejected samples.
@@ -187,7 +236,7 @@ export type ListLimitedHostsResponse = Message<"mon.v1.ListLimitedHostsResponse"
  * Use `create(ListLimitedHostsResponseSchema)` to create a new message.
  */
 export const ListLimitedHostsResponseSchema: GenMessage<ListLimitedHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_usage_peer, 3);
+  messageDesc(file_mon_v1_usage_peer, 4);
 
 /**
  * A host that is at a series limit, and the likely cause.
@@ -243,7 +292,7 @@ export type LimitedHost = Message<"mon.v1.LimitedHost"> & {
  * Use `create(LimitedHostSchema)` to create a new message.
  */
 export const LimitedHostSchema: GenMessage<LimitedHost> = /*@__PURE__*/
-  messageDesc(file_mon_v1_usage_peer, 4);
+  messageDesc(file_mon_v1_usage_peer, 5);
 
 /**
  * How brokers ask each other what their stores hold, and which series they have rejected.
