@@ -24,7 +24,10 @@ const slotLength = 8;
  * A watched counter keeps its slot while it is written. With more counters than slots, a share of each sender's counters is watched.
  */
 export class AlternatingCounters {
-  readonly #slots = new Float64Array(slotCount * slotLength);
+  /** For each slot, the offset of its numbers, or 0 if it was never used. Most brokers use few of the slots. */
+  readonly #offsets = new Int32Array(slotCount);
+  #numbers = new Float64Array(1_024 * slotLength);
+  #lastOffset = 0;
 
   /**
    * Adds a sample of the series with the hashes `first` and `second`.
@@ -32,8 +35,8 @@ export class AlternatingCounters {
    * @returns whether the counter has returned, and has done so several times lately
    */
   add(first: number, second: number, timestampMs: number, value: number, nowMs: number): boolean {
-    const slots = this.#slots;
-    const slot = (first & (slotCount - 1)) * slotLength;
+    const slot = this.#offsets[first & (slotCount - 1)] || this.#begin(first & (slotCount - 1));
+    const slots = this.#numbers;
     const isLive = slots[slot + at.timestampMs] !== 0 && nowMs - slots[slot + at.seenMs]! < memoryMs;
     if (!isLive) slots.fill(0, slot, slot + slotLength);
     // Retries and imports have older values, which are no falls.
@@ -54,5 +57,17 @@ export class AlternatingCounters {
     slots[slot + at.returns] = returns;
     slots[slot + at.returnedMs] = nowMs;
     return returns >= returnsMin;
+  }
+
+  /** Makes room for the numbers of a slot. @returns their offset */
+  #begin(index: number): number {
+    this.#lastOffset += slotLength;
+    if (this.#lastOffset === this.#numbers.length) {
+      const grown = new Float64Array(Math.min(2 * this.#numbers.length, (slotCount + 1) * slotLength));
+      grown.set(this.#numbers);
+      this.#numbers = grown;
+    }
+    this.#offsets[index] = this.#lastOffset;
+    return this.#lastOffset;
   }
 }

@@ -21,18 +21,24 @@ interface Waiting {
 
 /** Maximum memory per remembered fragment, in bytes: its columns and its share of the hash table. */
 const entryBytes = 64;
+/** A generation has room for this many fragments at first. The next is `factor` times as large if it fills within `withinMs`. */
+const growth = { fragmentsMin: 16_384, factor: 4, withinMs: 600_000 } as const;
 /** The handle that means "not found". */
 const none = -1;
 
 /**
  * Recognises duplicate fragments by (host, timestamp, id), so that they need no second write (R9). It only saves work: the store
- * is correct without it. Fragments are kept in two generations. When the newer one is full, the older one is dropped, so at least
- * half of the memory stays in use.
+ * is correct without it. Fragments are kept in two generations. When the newer one is full, the older one is dropped. They
+ * grow towards the limit only while they fill quickly, because a retry follows its original within minutes.
  *
  * Each fragment gets a handle, a number that is never reused.
  */
 export class Deduplicator {
-  readonly #perGeneration: number;
+  readonly #perGenerationMax: number;
+  readonly #monotonicNow: () => number;
+  #perGeneration: number;
+  /** When the current generation began. */
+  #begunMs: number;
   #current: Generation;
   #previous: Generation;
   /**
@@ -42,8 +48,11 @@ export class Deduplicator {
   readonly #waiting = new Map<number, Waiting[]>();
 
   /** @param bytesMax - approximate memory, in bytes; less than 128 turns deduplication off */
-  constructor(bytesMax: number) {
-    this.#perGeneration = Math.floor(bytesMax / entryBytes / 2);
+  constructor(bytesMax: number, monotonicNow: () => number = () => 0) {
+    this.#perGenerationMax = Math.floor(bytesMax / entryBytes / 2);
+    this.#perGeneration = Math.min(this.#perGenerationMax, growth.fragmentsMin);
+    this.#monotonicNow = monotonicNow;
+    this.#begunMs = monotonicNow();
     this.#current = new Generation(0, this.#perGeneration);
     this.#previous = this.#current;
   }
@@ -60,8 +69,13 @@ export class Deduplicator {
     if (this.#current.size >= this.#perGeneration) {
       const [full, forgotten] = [this.#current, this.#previous];
       this.#previous = full;
+      const nowMs = this.#monotonicNow();
+      if (nowMs - this.#begunMs < growth.withinMs)
+        this.#perGeneration = Math.min(this.#perGenerationMax, growth.factor * this.#perGeneration);
+      this.#begunMs = nowMs;
       // Reuses the memory: megabytes of new arrays a second would trigger full garbage collections.
-      if (forgotten === full) this.#current = new Generation(full.end, this.#perGeneration);
+      if (forgotten === full || forgotten.capacity < this.#perGeneration)
+        this.#current = new Generation(full.end, this.#perGeneration);
       else {
         forgotten.reset(full.end);
         this.#current = forgotten;
@@ -131,6 +145,10 @@ class Generation {
     this.#idHighs = new Uint32Array(capacity);
     this.#idLows = new Uint32Array(capacity);
     this.#timestamps = new Float64Array(capacity);
+  }
+
+  get capacity(): number {
+    return this.#idLows.length;
   }
 
   /**

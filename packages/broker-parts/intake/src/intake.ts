@@ -190,9 +190,11 @@ export class Intake {
     this.#layoutBytesMax = layoutBytesMax;
     this.#rules = rules;
     this.native = this.forProtocol({});
-    this.#deduplicator = new Deduplicator(dedupBytesMax);
+    this.#deduplicator = new Deduplicator(dedupBytesMax, () => monotonicNow(clock));
     this.#batcher = this.#batcherFor(store);
-    this.#queuedRepeats = new Deduplicator(queue === undefined ? 0 : dedupBytesMax / 4);
+    this.#queuedRepeats = new Deduplicator(queue === undefined ? 0 : dedupBytesMax / 4, () =>
+      monotonicNow(clock),
+    );
     const writeToQueue = queue && guardedWrite(deps, (fragments) => queue.write(fragments));
     this.#queueLane = writeToQueue && new Batcher(writeToQueue, clock, this.#batcherOptions);
   }

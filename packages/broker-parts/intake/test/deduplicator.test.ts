@@ -79,17 +79,28 @@ describe("a deduplicator", () => {
   it("moves nothing to make room: no fragment takes more memory than a page of host ids and fates", () => {
     const fragments = 100_000;
     const deduplicator = new Deduplicator(2 * 64 * fragments);
-    let most = 0;
+    const sizes: number[] = [];
     for (let i = 0; i < fragments; i++) {
       const one = fragment("h", i, i);
       const before = getHeapStatistics();
       deduplicator.add(one);
       const after = getHeapStatistics();
       const heap = after.used_heap_size - before.used_heap_size;
-      most = Math.max(most, heap + after.external_memory - before.external_memory);
+      sizes.push(heap + after.external_memory - before.external_memory);
     }
-    // Moving all of them would take 800,000 bytes for a single column.
-    expect(most).toBeLessThan(400_000);
+    // Moving all of them would take 800,000 bytes for a single column. Two larger generations begin, with untouched memory.
+    expect(sizes.filter((bytes) => bytes >= 400_000).length).toBeLessThanOrEqual(2);
+  });
+
+  it.each([
+    ["grows while reports arrive quickly", 1, true],
+    ["stays small while they arrive slowly", 100, false],
+  ])("%s", (_, intervalMs, remembersFirst) => {
+    let nowMs = 0;
+    const deduplicator = new Deduplicator(2 ** 25, () => nowMs);
+    for (let i = 0; i < 50_000; i++, nowMs += intervalMs) deduplicator.add(fragment("h", i, 1));
+    expect(deduplicator.find(fragment("h", 0, 1)) >= 0).toBe(remembersFirst);
+    expect(deduplicator.find(fragment("h", 40_000, 1))).toBeGreaterThan(0);
   });
 
   it("remembers nothing when it is turned off", () => {
