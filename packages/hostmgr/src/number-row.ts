@@ -3,7 +3,7 @@
  * those allocations dominate the memory, and each one is a cache miss. A row has the same named fields, but keeps them in an array.
  */
 
-import { HostMap } from "@mon/base/internal";
+import { SequentialMap } from "@mon/base/internal";
 
 /** The position of a row's fields. */
 export interface NumberRow {
@@ -69,7 +69,7 @@ const rowsPerPage = 256;
 export class NumberTable {
   readonly #initial: readonly number[];
   readonly #pages: number[][] = [];
-  readonly #keys = new HostMap<true>();
+  readonly #keys = new SequentialMap<true>();
 
   /** @param initial - the numbers of a new row */
   constructor(initial: readonly number[]) {
@@ -77,7 +77,7 @@ export class NumberTable {
   }
 
   /** The index of each key's row. The index of a deleted row is reused. */
-  get keys(): Pick<HostMap<true>, "size" | "indexOf" | "keys" | "forEach"> {
+  get keys(): Pick<SequentialMap<true>, "size" | "indexOf" | "keys" | "forEach"> {
     return this.#keys;
   }
 

@@ -70,9 +70,11 @@ export class AlertStates {
     for (const finding of findings) {
       const { key } = finding.labels;
       found.add(key);
-      const alert = this.#present(this.#alerts.get(key), finding, atMs, startsMs?.get(key));
+      const before = this.#alerts.get(key);
+      const alert = this.#present(before, finding, atMs, startsMs?.get(key));
+      if (alert === before) continue;
       this.#keepPrevious(alert);
-      this.#alerts.set(key, alert);
+      this.#alerts.set(alert.labels.key, alert);
     }
     for (const [key, alert] of this.#alerts) {
       if (found.has(key)) continue;
@@ -131,14 +133,30 @@ export class AlertStates {
     const activeAtMs = isOn ? before.activeAtMs : startMs;
     const firedAtMs =
       (isOn ? before.firedAtMs : undefined) ?? (atMs - activeAtMs >= this.#rule.forMs ? atMs : undefined);
+    const { value } = finding;
+    const annotations =
+      isOn && areSame(before.annotations, finding.annotations) ? before.annotations : finding.annotations;
+    const state = firedAtMs !== undefined ? "firing" : "pending";
+    // An alert that has not changed stays the same object, so that thousands of them cause no lasting garbage.
+    const isSame =
+      isOn &&
+      before.state === state &&
+      before.firedAtMs === firedAtMs &&
+      before.annotations === annotations &&
+      Object.is(before.value, value) &&
+      before.keepFiringSinceMs === undefined &&
+      before.unconfirmed === undefined;
+    if (isSame) return before;
     return {
-      ...finding,
+      labels: before?.labels ?? finding.labels,
+      annotations,
+      value,
       activeAtMs,
       firedAtMs,
       keepFiringSinceMs: undefined,
       resolvedAtMs: undefined,
       notifiedAtMs: isOn ? before.notifiedAtMs : undefined,
-      state: firedAtMs !== undefined ? "firing" : "pending",
+      state,
     };
   }
 
@@ -157,4 +175,10 @@ export class AlertStates {
       }
     }
   }
+}
+
+function areSame(a: Alert["annotations"], b: Alert["annotations"]): boolean {
+  if (a.size !== b.size) return false;
+  for (const [name, text] of a) if (b.get(name) !== text) return false;
+  return true;
 }

@@ -16,6 +16,7 @@ import {
   withLabels,
 } from "./rule-evaluator.ts";
 import { canProduce } from "./rule-identity.ts";
+import type { RuleSample } from "./rule-store.ts";
 
 /** Number of alerts whose templates are expanded before yielding to the event loop. */
 const alertsPerTurn = 500;
@@ -150,8 +151,17 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
       this.#states.clear();
       throw new Error(`exceeded limit of ${this.limit} with ${active.length} alerts`);
     }
-    await this.written.write(this.#states.alerts.flatMap(samplesOfAlert), readMs);
+    await this.written.write(await this.#samplesOfAlerts(), readMs);
     return result.missing;
+  }
+
+  async #samplesOfAlerts(): Promise<RuleSample[]> {
+    const samples: RuleSample[] = [];
+    for (const [i, alert] of this.#states.alerts.entries()) {
+      if (i % alertsPerTurn === alertsPerTurn - 1) await this.deps.breathe?.();
+      for (const sample of samplesOfAlert(alert)) samples.push(sample);
+    }
+    return samples;
   }
 
   /** Lets restored alerts be sent during the hold if a complete result still has them. No state changes. */

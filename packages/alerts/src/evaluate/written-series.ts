@@ -1,3 +1,4 @@
+import { SequentialMap } from "@mon/base/internal";
 import type { Labels } from "@mon/promql";
 import type { RuleSample, RuleStore } from "./rule-store.ts";
 
@@ -5,7 +6,7 @@ import type { RuleSample, RuleStore } from "./rule-store.ts";
 export class WrittenSeries {
   readonly #store: Pick<RuleStore, "write">;
   /** The label sets by their `key`. */
-  #series = new Map<string, Labels>();
+  readonly #series = new SequentialMap<Labels>();
 
   constructor(store: Pick<RuleStore, "write">) {
     this.#store = store;
@@ -17,7 +18,7 @@ export class WrittenSeries {
 
   /** Takes over series that another evaluator has written. */
   add(series: Iterable<Labels>): void {
-    for (const labels of series) this.#series.set(labels.key, labels);
+    for (const labels of series) this.#track(labels);
   }
 
   /** Leaves series to another evaluator, without ending them. */
@@ -36,16 +37,24 @@ export class WrittenSeries {
     atMs: number,
     isStored: (labels: Labels) => boolean = () => false,
   ): Promise<void> {
-    const written = samples.map(({ labels }) => labels);
-    const keys = new Set(written.map(({ key }) => key));
-    const ended = this.all.filter((labels) => !keys.has(labels.key) && !isStored(labels));
     // A write that fails may have stored some samples, so their series must be ended later too.
-    this.add(written);
+    const isWritten: boolean[] = [];
+    for (const { labels } of samples) isWritten[this.#track(labels)] = true;
+    const ended: Labels[] = [];
+    this.#series.forEach((labels, _, index) => {
+      if (isWritten[index] !== true && !isStored(labels)) ended.push(labels);
+    });
     const all = [
       ...samples.filter(({ labels }) => !isStored(labels)),
       ...ended.map((labels) => ({ labels, value: undefined })),
     ];
     if (all.length > 0) await this.#store.write(all, atMs);
     this.forget(ended);
+  }
+
+  /** @returns the index of the series */
+  #track(labels: Labels): number {
+    const index = this.#series.indexOf(labels.key);
+    return index < 0 ? this.#series.set(labels.key, labels) : index;
   }
 }

@@ -1,3 +1,4 @@
+import { SequentialMap } from "@mon/base/internal";
 import { Labels } from "@mon/promql";
 import type { Alert } from "../evaluate/alert.ts";
 import type { NotificationReason } from "../receivers/integration.ts";
@@ -65,9 +66,9 @@ export class Channel {
   #options: ChannelOptions;
   #groupBy: ReadonlySet<string>;
   readonly #groups = new Map<string, Group>();
-  readonly #members = new Map<string, Member>();
+  readonly #members = new SequentialMap<Member>();
   /** The state of each alert at the last {@link update}. A `dropped` alert has resolved, and gets no notification. */
-  #seen = new Map<string, Alert["state"] | "dropped">();
+  readonly #seen = new SequentialMap<Alert["state"] | "dropped">();
 
   /** @param id - identifies the channel in the log */
   constructor(id: string, options: ChannelOptions, log: NotificationLog) {
@@ -86,8 +87,9 @@ export class Channel {
 
   /** Forms the groups again, with new timers. No alert counts as having fired after `latestMs`. */
   regroup(latestMs: number): void {
+    const members = [...this.#groups.values()].flatMap((group) => [...group.members]);
     this.#groups.clear();
-    for (const member of [...this.#members.values()]) this.#add(member, latestMs);
+    for (const member of members) this.#add(member, latestMs);
   }
 
   /**
@@ -95,8 +97,8 @@ export class Channel {
    * @param isLogPartial - whether another broker may have sent notifications that the log lacks
    */
   update(alerts: readonly OutgoingAlert[], nowMs: number, isLogPartial = false): void {
-    const before = this.#seen;
-    this.#seen = new Map();
+    const seen = this.#seen;
+    const isPresent: boolean[] = [];
     for (const alert of alerts) {
       if (alert.state === "pending") continue;
       const key = keyOf(alert);
@@ -104,10 +106,14 @@ export class Channel {
       // If the receiver may have got the alert's end, the next occurrence counts as new.
       if (member?.alert.state === "resolved" && (isLogPartial || member.mayKnowEnd))
         member.sinceMs = alert.activeAtMs;
-      const isDropped = alert.state === "resolved" && before.get(key) === "dropped";
-      this.#seen.set(key, isDropped ? "dropped" : alert.state);
-      if (!isDropped) this.#take(alert, !before.has(key), nowMs);
+      const before = seen.get(key);
+      const isDropped = alert.state === "resolved" && before === "dropped";
+      isPresent[seen.set(key, isDropped ? "dropped" : alert.state)] = true;
+      if (!isDropped) this.#take(alert, before === undefined, nowMs);
     }
+    seen.forEach((_, key, index) => {
+      if (isPresent[index] !== true) seen.delete(key);
+    });
     for (const member of this.#members.values()) this.#reconcile(member, nowMs);
   }
 
@@ -197,7 +203,7 @@ export class Channel {
     const needsResolved = entry === undefined ? mayBeNotified : isFiring(entry);
     // An unready alert would use up the first flush of a periodic group, and then wait for a whole interval.
     if (needsResolved || (state === "firing" && !(alert.isUnready && isPeriodic)))
-      this.#add({ ...joining, needsResolved }, nowMs);
+      this.#add({ alert, sinceMs: activeAtMs, needsResolved }, nowMs);
   }
 
   /** Applies the log to a member, and removes the member if nothing more is to be sent about it. */
@@ -289,7 +295,9 @@ export class Channel {
   #withKnownStart(member: Member): OutgoingAlert {
     const entry = this.#entryOf(member);
     const firedAtMs = isFiring(entry) ? entry?.firedAtMs : undefined;
-    return firedAtMs === undefined ? member.alert : { ...member.alert, firedAtMs };
+    return firedAtMs === undefined || firedAtMs === member.alert.firedAtMs
+      ? member.alert
+      : { ...member.alert, firedAtMs };
   }
 
   /** Returns the members that a message would have now, and drops the resolved ones that no message will have. */
@@ -335,7 +343,8 @@ export class Channel {
       hasNewMessage: false,
       omitted: new Set(),
     };
-    const member = { ...joining, group };
+    const { sinceMs, needsResolved, mayKnowEnd = false } = joining;
+    const member = { alert, group, sinceMs, needsResolved, mayKnowEnd };
     group.members.add(member);
     group.timer.added(Math.min(alert.firedAtMs ?? alert.activeAtMs, nowMs));
     this.#groups.set(labels.key, group);

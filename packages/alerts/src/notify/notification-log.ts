@@ -1,3 +1,5 @@
+import { SequentialMap } from "@mon/base/internal";
+
 /** The last notification about one alert in one channel. A channel is one integration of one route. */
 export interface LogEntry {
   /** The key of the alert's labels, without external labels. */
@@ -16,7 +18,8 @@ export interface LogEntry {
 }
 
 interface AlertEntries {
-  readonly byChannel: Map<string, { entry: LogEntry; readonly revision: number }>;
+  /** One item for each channel. An alert has few, and a map would take more memory than the entry. */
+  byChannel: readonly { entry: LogEntry; readonly revision: number }[];
   /** Since when no broker has reported the alert. */
   absentSinceMs: number | undefined;
 }
@@ -31,7 +34,7 @@ const absentAlertsMax = 20_000;
  * entry causes a duplicate notification.
  */
 export class NotificationLog {
-  readonly #alerts = new Map<string, AlertEntries>();
+  readonly #alerts = new SequentialMap<AlertEntries>();
   #revision = 0;
 
   /** Increases with each entry that is accepted. */
@@ -40,12 +43,12 @@ export class NotificationLog {
   }
 
   get(alertKey: string, channel: string): LogEntry | undefined {
-    return this.#alerts.get(alertKey)?.byChannel.get(channel)?.entry;
+    return this.#alerts.get(alertKey)?.byChannel.find(({ entry }) => entry.channel === channel)?.entry;
   }
 
   /** Returns the entries of an alert in all channels. */
   entriesOf(alertKey: string): LogEntry[] {
-    return Array.from(this.#alerts.get(alertKey)?.byChannel.values() ?? [], ({ entry }) => entry);
+    return Array.from(this.#alerts.get(alertKey)?.byChannel ?? [], ({ entry }) => entry);
   }
 
   /** Adds an entry, unless the log has a later one. */
@@ -53,8 +56,9 @@ export class NotificationLog {
     const { alertKey, channel, writtenAtMs } = entry;
     const known = this.get(alertKey, channel);
     if (known !== undefined && known.writtenAtMs >= writtenAtMs) return;
-    const entries = this.#alerts.get(alertKey) ?? { byChannel: new Map(), absentSinceMs: undefined };
-    entries.byChannel.set(channel, { entry, revision: ++this.#revision });
+    const entries = this.#alerts.get(alertKey) ?? { byChannel: [], absentSinceMs: undefined };
+    const others = entries.byChannel.filter((each) => each.entry.channel !== channel);
+    entries.byChannel = others.concat({ entry, revision: ++this.#revision });
     this.#alerts.set(alertKey, entries);
   }
 
@@ -66,7 +70,7 @@ export class NotificationLog {
   /** Adjusts the entries to a clock that was set back. */
   rewind(nowMs: number): void {
     for (const { byChannel } of this.#alerts.values())
-      for (const each of byChannel.values()) each.entry = sentBy(each.entry, nowMs);
+      for (const each of byChannel) each.entry = sentBy(each.entry, nowMs);
   }
 
   /** Returns the entries that were added after a {@link revision}; all of them for 0. */
@@ -74,18 +78,18 @@ export class NotificationLog {
     const entries: LogEntry[] = [];
     if (revision === this.#revision) return entries;
     for (const { byChannel } of this.#alerts.values())
-      for (const each of byChannel.values()) if (each.revision > revision) entries.push(each.entry);
+      for (const each of byChannel) if (each.revision > revision) entries.push(each.entry);
     return entries;
   }
 
   /** Drops the entries of alerts that have been absent for some time. */
   prune(isPresent: (alertKey: string) => boolean, nowMs: number): void {
     let absent = 0;
-    for (const [key, entries] of this.#alerts) {
+    this.#alerts.forEach((entries, key) => {
       entries.absentSinceMs = isPresent(key) ? undefined : (entries.absentSinceMs ?? nowMs);
-      if (entries.absentSinceMs === undefined) continue;
+      if (entries.absentSinceMs === undefined) return;
       if (nowMs - entries.absentSinceMs > absentMsMax || ++absent > absentAlertsMax) this.#alerts.delete(key);
-    }
+    });
   }
 }
 

@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { SequentialMap } from "@mon/base/internal";
 import type { Labels } from "@mon/promql";
 import type { Alert } from "../evaluate/alert.ts";
 import { Channel, keyOf, type OutgoingAlert } from "../notify/channel.ts";
@@ -70,6 +71,9 @@ interface Placement {
   readonly labels: Labels;
   readonly routes: readonly Route[];
   readonly roles: readonly InhibitRole[];
+  /** The alert at the last update, and its copy for the channels. */
+  source?: OutgoingAlert | undefined;
+  outgoing?: OutgoingAlert | undefined;
 }
 
 /** Routes, inhibits and groups alerts, and decides which notifications are due. It has no clock and does no I/O. */
@@ -78,7 +82,9 @@ export class Dispatcher {
   #routing: Routing;
   #byRoute = new Map<Route, RouteChannel[]>();
   #byIntegration = new Map<string, RouteChannel[]>();
-  #placements = new Map<string, Placement>();
+  readonly #placements = new SequentialMap<Placement>();
+  /** The last placement that was computed. Similar alerts share its arrays. */
+  #lastPlacement: Placement | undefined;
   #inhibitor = new Inhibitor();
   /** The routes that their time intervals muted at the last {@link update}. */
   #mutedRoutes = new Set<Route>();
@@ -118,8 +124,8 @@ export class Dispatcher {
   update({ alerts, sourceDelayMs = 0, isPartial = false }: ClusterAlerts, nowMs: number): void {
     if (nowMs < this.#updatedAtMs) this.#rewind(nowMs);
     this.#updatedAtMs = nowMs;
-    const before = this.#placements;
-    this.#placements = new Map();
+    const placements = this.#placements;
+    const isPresent: boolean[] = [];
     this.#inhibitor = new Inhibitor();
     this.#mutedRoutes = new Set(
       [...this.#byRoute.keys()].filter((route) => muteReason(route, nowMs) !== undefined),
@@ -127,21 +133,28 @@ export class Dispatcher {
     const routed = new Map<Route, OutgoingAlert[]>([...this.#byRoute.keys()].map((route) => [route, []]));
     for (const alert of alerts) {
       if (alert.state === "pending") continue;
-      const known = before.get(alert.labels.key);
+      const known = placements.get(alert.labels.key);
       const placement = this.#place(alert, known);
       const { labels, roles, routes } = placement;
-      this.#placements.set(alert.labels.key, placement);
+      isPresent[placements.set(alert.labels.key, placement)] = true;
       if (alert.state === "firing") this.#inhibitor.add(labels, roles);
       const awaitsSource =
         Math.abs(nowMs - (alert.firedAtMs ?? 0)) < sourceDelayMs && roles.some(({ isTarget }) => isTarget);
-      const outgoing = {
-        ...(known === undefined && !this.#isLogged(alert) ? alert : withoutNotificationState(alert)),
-        labels,
-        ruleLabels: alert.labels,
-        isUnready: alert.isUnready || awaitsSource,
-      };
-      for (const route of routes) routed.get(route)?.push(outgoing);
+      const isLogged = known !== undefined || this.#isLogged(alert);
+      const isUnready = alert.isUnready || awaitsSource;
+      // An alert that has not changed keeps its copy.
+      if (
+        placement.source !== alert ||
+        !placement.outgoing?.isLogged ||
+        placement.outgoing.isUnready !== isUnready
+      )
+        placement.outgoing = outgoingOf(alert, labels, isLogged, isUnready);
+      placement.source = alert;
+      for (const route of routes) routed.get(route)?.push(placement.outgoing);
     }
+    placements.forEach((_, key, index) => {
+      if (isPresent[index] !== true) placements.delete(key);
+    });
     for (const [route, channels] of this.#byRoute)
       for (const { channel } of channels) channel.update(routed.get(route)!, nowMs, isPartial);
     this.#log.prune((key) => this.#placements.has(key), nowMs);
@@ -249,13 +262,21 @@ export class Dispatcher {
     if (isCurrent) return known;
     const labels = isPosted ? own : routing.relabel(own);
     if (labels === undefined) return { routing, isPosted, labels: own, routes: [], roles: [] };
-    return {
+    const routes = routing.match({ labels, annotations });
+    const roles = inhibitRolesOf(routing.inhibitRules, labels, alert);
+    const last = this.#lastPlacement;
+    const hasSameRoutes =
+      last?.routes.length === routes.length && routes.every((route, i) => route === last.routes[i]);
+    this.#lastPlacement = {
       routing,
       isPosted,
       labels,
-      routes: routing.match({ labels, annotations }),
-      roles: inhibitRolesOf(routing.inhibitRules, labels, alert),
+      routes: hasSameRoutes ? last.routes : routes,
+      roles: roles.length === 0 && last?.roles.length === 0 ? last.roles : roles,
+      source: undefined,
+      outgoing: undefined,
     };
+    return this.#lastPlacement;
   }
 
   #isLogged({ labels, activeAtMs }: Alert): boolean {
@@ -264,11 +285,33 @@ export class Dispatcher {
 }
 
 /**
- * An alert's own state says only that all receivers of that time were notified. It replaces a missing log, such as after an upgrade,
- * and must not apply to receivers that are added later.
+ * Returns an alert as the channels get it. It lists the fields, because a spread takes ten times as long and twice the memory.
+ *
+ * @param isLogged - drops the alert's own state of notification, which says only that all receivers of that time were notified. It replaces
+ *   a missing log, such as after an upgrade, and must not apply to receivers that are added later
  */
-function withoutNotificationState(alert: Alert): OutgoingAlert {
-  return { ...alert, notifiedAtMs: undefined, isLogged: true };
+function outgoingOf(
+  alert: OutgoingAlert,
+  labels: Labels,
+  isLogged: boolean,
+  isUnready: boolean,
+): OutgoingAlert {
+  const outgoing = {
+    labels,
+    ruleLabels: alert.labels,
+    annotations: alert.annotations,
+    state: alert.state,
+    value: alert.value,
+    activeAtMs: alert.activeAtMs,
+    firedAtMs: alert.firedAtMs,
+    keepFiringSinceMs: alert.keepFiringSinceMs,
+    resolvedAtMs: alert.resolvedAtMs,
+    notifiedAtMs: isLogged ? undefined : alert.notifiedAtMs,
+    unconfirmed: alert.unconfirmed,
+    isUnready,
+    isLogged: isLogged || alert.isLogged === true,
+  } satisfies Record<Exclude<keyof OutgoingAlert, "posted">, unknown>;
+  return alert.posted === undefined ? outgoing : { ...outgoing, posted: alert.posted };
 }
 
 function shortHash(text: string): string {

@@ -30,6 +30,8 @@ export interface AlertEngineDeps
 }
 
 const notifyEveryMs = 1_000;
+/** Each round of notifications visits all alerts. After one with more than 20,000, the next waits this long for each, in milliseconds. */
+const restMsPerAlert = 0.05;
 const cleanEveryMs = 60_000;
 /** How long the first notification of an alert waits for the alert's state to be stored. */
 const storedMsMax = 5_000;
@@ -51,6 +53,7 @@ export class AlertEngine {
   /** False until the broker has caught up with the Raft log, which requires a leader. */
   #hasAgreedRules = false;
   #hasRestored = false;
+  #restUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: AlertEngineDeps) {
     this.#deps = deps;
@@ -80,7 +83,7 @@ export class AlertEngine {
         .filter((alert) => alert.posted && !alert.isUnready);
       return removeEndedAcknowledgements(deps.agreement, [...this.#groups.alerts, ...posted]);
     }, cleanEveryMs);
-    this.#notifying = new Recurring(async () => this.#notify(), notifyEveryMs);
+    this.#notifying = new Recurring(async () => this.#notifyIfRested(), notifyEveryMs);
   }
 
   /** Human-readable problems with the rule files. Empty if there are none. */
@@ -268,6 +271,10 @@ export class AlertEngine {
     if (this.#state !== "stopped") this.#notifying.wake();
   }
 
+  #notifyIfRested(): void {
+    if (monotonicNow(this.#deps.clock) >= this.#restUntilMs) this.#notify();
+  }
+
   #notify(): void {
     const { agreement, coordinator, clock } = this.#deps;
     const nowMs = clock.now();
@@ -275,14 +282,17 @@ export class AlertEngine {
     // Posted alerts do not wait for the first evaluation, but only for the silences and alerts that may mute them.
     if (this.#notifier.posted.table.revision > 0 && this.#hasRestored && this.#hasAgreedRules)
       this.#notifier.start();
+    const alerts = this.#outgoingAlerts(nowMs);
     this.#notifier.notify({
-      alerts: this.#outgoingAlerts(nowMs),
+      alerts,
       isSilenced: createSilencer(agreement.machine.silences, nowMs),
       isAcknowledged: (alert) => acknowledgementOf(agreement, alert) !== undefined,
       nowMs,
     });
     // Other brokers may have sent this one's alerts.
     this.#noteNotified();
+    const restMs = alerts.length * restMsPerAlert;
+    if (restMs > notifyEveryMs) this.#restUntilMs = monotonicNow(clock) + restMs;
   }
 
   #outgoingAlerts(nowMs: number): OutgoingAlert[] {
@@ -296,7 +306,7 @@ export class AlertEngine {
     for (const { labels } of postponedAlerts({ ...facts, alerts, hostStates: this.#deps.hostStates }))
       unready.add(labels.key);
     return withSuperseded(this.#groups.alerts, rules).map((alert) =>
-      unready.has(alert.labels.key) ? { ...alert, isUnready: true } : alert,
+      unready.size > 0 && unready.has(alert.labels.key) ? { ...alert, isUnready: true } : alert,
     );
   }
 }

@@ -1,5 +1,5 @@
 import type { RuleSample, RuleStore } from "@mon/alerts";
-import { HostMap } from "@mon/base/internal";
+import { SequentialMap } from "@mon/base/internal";
 import { Labels } from "@mon/promql";
 import { type HostStates, hostUpName } from "./host-states.ts";
 
@@ -22,7 +22,7 @@ export class HostHistory {
   readonly #store: Pick<RuleStore, "select" | "write">;
   readonly #hosts: HostStates;
   /** The state that was last written for each host. A list has the states that a previous process did not end. */
-  readonly #written = new HostMap<string | readonly string[]>();
+  readonly #written = new SequentialMap<string | readonly string[]>();
   #repeatAtMs = 0;
 
   constructor(store: Pick<RuleStore, "select" | "write">, hosts: HostStates) {

@@ -1,4 +1,4 @@
-import { HostMap } from "@mon/base/internal";
+import { SequentialMap } from "@mon/base/internal";
 import { HeardHost } from "./heard-host.ts";
 
 /** How many hosts a search for a dispensable one looks at. */
@@ -50,7 +50,7 @@ function isDispensable({ kind, seenMs }: HeardHost, monotonicMs: number): boolea
 
 /** A fixed number of places, which are visited in turn. */
 class HostRing {
-  readonly byId = new HostMap<HeardHost>();
+  readonly byId = new SequentialMap<HeardHost>();
   readonly #places: HeardHost[] = [];
   readonly #placesMax: number;
   #next = 0;

@@ -1,11 +1,12 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Host, HostSighting } from "@mon/hostmgr/hosts";
-import type {
-  CheckState,
-  HeardReport,
-  HostHandover,
-  HostTransition,
-  Maintenance,
+import {
+  type CheckState,
+  type HeardReport,
+  type HostHandover,
+  type HostTransition,
+  internLabels,
+  type Maintenance,
 } from "@mon/hostmgr/internal";
 import type * as wire from "@mon/proto";
 import * as peer from "@mon/proto/internal";
@@ -83,7 +84,7 @@ export function eventOf({ key, word }: peer.HostWord, aheadMs = 0): HostEvent | 
     case "labels":
       return { key, is: "labels", labels: new Map(Object.entries(word.value.values)) };
     case "seriesLabels":
-      return { key, is: "seriesLabels", labels: new Map(Object.entries(word.value.values)) };
+      return { key, is: "seriesLabels", labels: internLabels(Object.entries(word.value.values)) };
     case "identity": {
       const { source, labels, bootMs } = word.value;
       return { key, is: "identity", identity: { source, labels, bootMs: Number(bootMs) } };
@@ -100,7 +101,7 @@ export function eventOf({ key, word }: peer.HostWord, aheadMs = 0): HostEvent | 
 const { TAKEN, REFUSED, ELSEWHERE } = peer.HostWordFate;
 
 export function outcomeMessage(outcome: HostEventOutcome): peer.HostWordFate {
-  return { applied: TAKEN, unreplicated: TAKEN, refused: REFUSED, "not owner": ELSEWHERE }[outcome];
+  return outcome === "refused" ? REFUSED : outcome === "not owner" ? ELSEWHERE : TAKEN;
 }
 
 export function outcomeOf(fate: peer.HostWordFate): HostEventOutcome {

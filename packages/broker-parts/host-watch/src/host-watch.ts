@@ -92,8 +92,8 @@ export interface HostWatchDeps extends Pick<HostMonitorDeps, "isUnscraped"> {
   readonly logger: Logger;
 }
 
-/** How long {@link HostWatch.silence} is cached, in milliseconds. */
-const silenceKeptMs = 1_000;
+/** How long {@link HostWatch.silence} is cached, in milliseconds: at least `least`, and `perHost` for each host that it names. */
+const silenceKeptMs = { least: 1_000, perHost: 0.05 } as const;
 /** How long a report keeps a host known. */
 const reportLeaseMs = 172_800_000;
 /** How long a report keeps a host known if the host has only old or derived samples. */
@@ -133,7 +133,7 @@ export class HostWatch {
   #lag: LoopLag | undefined;
   readonly #listener: ReportListener;
   readonly #senderViewOf: SenderLog["viewOf"] = (question) => this.#listener.senders.viewOf(question);
-  #silence: { readonly atMs: number; readonly found: HostSilence } | undefined;
+  #silence: { readonly untilMs: number; readonly found: HostSilence } | undefined;
   #clockOffsets: ReadonlyMap<string, number> = new Map();
   /** Whether all members accept a limit of records in a command. */
   #sendsRecordsMax = false;
@@ -270,11 +270,11 @@ export class HostWatch {
 
   /**
    * The hosts that have stopped reporting, as this broker knows them. Findings, metrics and rules all use this, so that they
-   * agree. It takes O(hosts), and is cached for a second.
+   * agree. It takes O(hosts), and is cached for a second, or longer in a mass failure.
    */
   get silence(): HostSilence {
     const atMs = monotonicNow(this.#deps.clock);
-    if (this.#silence === undefined || atMs - this.#silence.atMs >= silenceKeptMs) {
+    if (this.#silence === undefined || atMs >= this.#silence.untilMs) {
       const { cutOffSinceMs: unheardSinceMs } = this.#monitor;
       // Peers seem unreachable for a moment after each stall, so an isolation is reported only once they count as lost.
       const isolatedSinceMs = this.#peers?.areAllLost ? this.#monitor.isolatedSinceMs : undefined;
@@ -297,7 +297,8 @@ export class HostWatch {
         isolatedSinceMs,
         mixed,
       };
-      this.#silence = { atMs, found };
+      const keptMs = Math.max(silenceKeptMs.least, hosts.length * silenceKeptMs.perHost);
+      this.#silence = { untilMs: atMs + keptMs, found };
     }
     return this.#silence.found;
   }

@@ -43,7 +43,7 @@ const podLabels = ["pod", "pod_name", "kubernetes_pod_name", "k8s_pod_name", "k8
 /** OpenTelemetry's SDKs choose a UUID as `service.instance.id`, which the Collector's remote write turns into `instance`. */
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 /** Labels that do not become labels of the host. */
-const omitted: ReadonlySet<string> = new Set([...hostLabelNames, "instance", "le", "quantile"]);
+const omitted: readonly string[] = [...hostLabelNames, "instance", "le", "quantile"];
 const labelsMax = 16;
 const labelLengthMax = 256;
 
@@ -58,31 +58,31 @@ const cursor = new SampleCursor();
  * @returns undefined if the report has no sample from the host itself
  */
 export function inspect(bytes: Uint8Array): Inspection | undefined {
-  let shared: Uint8Array[] | undefined;
+  let shared: number[] | undefined;
   let isMachine = false;
-  let isPod = false;
-  const isShared = (field: Uint8Array): boolean => cursor.hasLabel(field);
+  let isInstance = false;
+  const isShared = (position: number): boolean => cursor.hasLabelAt(position);
   const isNamed = (prefix: Uint8Array): boolean => cursor.nameStartsWith(prefix);
   for (cursor.open(bytes); cursor.next(); ) {
     if (cursor.isStale || originOf(cursor) !== "host" || (cursor.isZero && cursor.nameIs(up))) continue;
     if (shared === undefined) {
       if (isUnnamed(cursor)) return undefined;
-      shared = cursor.labelFields();
+      shared = cursor.labelPositions();
     } else if (!shared.every(isShared)) shared = shared.filter(isShared);
     isMachine ||= machinePrefixesByFirstByte.get(cursor.firstByteOfName)?.some(isNamed) === true;
-    isPod ||= cursor.nameIs(targetInfo) && hasPodLabel(cursor.labels());
+    isInstance ||= cursor.nameIs(targetInfo) && hasPodLabel(cursor.labels());
   }
   if (shared === undefined) return undefined;
-  const all = new Map(shared.map(decodeLabel));
-  const isInstance = isPod || hasPodLabel(all) || uuid.test(all.get("instance") ?? "");
-  const labels = [...all].filter(
-    ([name, value]) =>
-      !omitted.has(name) && !name.startsWith("__") && name.length + value.length <= labelLengthMax,
-  );
-  return {
-    kind: isMachine ? "machine" : isInstance ? "instance" : "sender",
-    labels: internLabels(labels.slice(0, labelsMax)),
-  };
+  const labels: [name: string, value: string][] = [];
+  for (const position of shared) {
+    const label = decodeLabel(bytes, position);
+    const [name, value] = label;
+    isInstance ||= name === "instance" ? uuid.test(value) : podLabels.includes(name);
+    const isKept =
+      !omitted.includes(name) && !name.startsWith("__") && name.length + value.length <= labelLengthMax;
+    if (isKept && labels.length < labelsMax) labels.push(label);
+  }
+  return { kind: isMachine ? "machine" : isInstance ? "instance" : "sender", labels: internLabels(labels) };
 }
 
 /** Returns what a report shows about the origin of its host's samples. `up` shows nothing, because remote write may send it alone. */

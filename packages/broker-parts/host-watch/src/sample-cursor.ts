@@ -83,14 +83,30 @@ export class SampleCursor {
 
   /** The encoded labels of the sample. They are views of the fragment. */
   labelFields(): Uint8Array[] {
-    const fields: Uint8Array[] = [];
-    for (let at = this.#labelsStart; this.#isLabel(at); at = fieldEnd(this.#bytes, at))
-      fields.push(this.#bytes.subarray(at, fieldEnd(this.#bytes, at)));
-    return fields;
+    return this.labelPositions().map((at) => this.#bytes.subarray(at, fieldEnd(this.#bytes, at)));
+  }
+
+  /** Returns the positions at which the sample's labels begin. */
+  labelPositions(): number[] {
+    const positions: number[] = [];
+    for (let at = this.#labelsStart; this.#isLabel(at); at = fieldEnd(this.#bytes, at)) positions.push(at);
+    return positions;
+  }
+
+  /** Whether the sample has the label at a position of this fragment. */
+  hasLabelAt(position: number): boolean {
+    const bytes = this.#bytes;
+    const length = fieldEnd(bytes, position) - position;
+    for (let at = this.#labelsStart; this.#isLabel(at); at = fieldEnd(bytes, at)) {
+      let i = 0;
+      while (i < length && bytes[at + i] === bytes[position + i]) i++;
+      if (i === length) return true;
+    }
+    return false;
   }
 
   labels(): Map<string, string> {
-    return new Map(this.labelFields().map(decodeLabel));
+    return new Map(this.labelFields().map((field) => decodeLabel(field)));
   }
 
   /** A 32-bit FNV-1a hash of the sample's name and labels. */
@@ -128,13 +144,32 @@ export function labelField(name: string, value: string): Uint8Array {
   return Uint8Array.of(tag.labels, body.length, ...body);
 }
 
-export function decodeLabel(field: Uint8Array): [name: string, value: string] {
-  const name = varintEnd(field, 1);
-  const value = fieldEnd(field, name);
+/** Decodes the label at a position. */
+export function decodeLabel(bytes: Uint8Array, position = 0): [name: string, value: string] {
+  const name = varintEnd(bytes, position + 1);
+  const value = fieldEnd(bytes, name);
+  const end = fieldEnd(bytes, position);
   return [
-    utf8.decode(field.subarray(varintEnd(field, name + 1), value)),
-    utf8.decode(field.subarray(varintEnd(field, value + 1))),
+    textOf(bytes, varintEnd(bytes, name + 1), value),
+    value < end ? textOf(bytes, varintEnd(bytes, value + 1), end) : "",
   ];
+}
+
+/** The character codes of a string, by its length. */
+const codesByLength: number[][] = [];
+const shortLengthMax = 64;
+
+/** Decodes UTF-8. A short ASCII string takes a fifth of the time of a call to the decoder. */
+function textOf(bytes: Uint8Array, start: number, end: number): string {
+  const length = end - start;
+  if (length <= shortLengthMax) {
+    codesByLength[length] ??= new Array<number>(length).fill(0);
+    const codes = codesByLength[length];
+    let bits = 0;
+    for (let i = 0; i < length; i++) bits |= codes[i] = bytes[start + i]!;
+    if (bits < 0x80) return String.fromCharCode(...codes);
+  }
+  return utf8.decode(bytes.subarray(start, end));
 }
 
 export function ascii(text: string): Uint8Array {

@@ -1,4 +1,4 @@
-import { HostMap } from "@mon/base/internal";
+import { SequentialMap } from "@mon/base/internal";
 import type { CheckSpec } from "../checks/check-spec.ts";
 import type { CheckState } from "../checks/check-state.ts";
 import type { SecondOpinions } from "../checks/second-opinion.ts";
@@ -61,7 +61,7 @@ const doubtTexts: Readonly<Record<BrokerDoubt, string>> = {
 export class FailingHosts {
   readonly #deps: FailingHostsDeps;
   readonly #alarmHostsMin: number;
-  readonly #failures = new HostMap<HostFailure>();
+  readonly #failures = new SequentialMap<HostFailure>();
   readonly #census = new CensusKeys();
   /** The hosts that have recently become overdue, and whose silence is explained for now. */
   readonly #exempt = new Set<string>();
@@ -205,7 +205,7 @@ class CensusKeys {
   /** Only the hosts that report directly. */
   readonly direct = { standing: 0, overdue: 0 };
   /** For each counted host, a sum of {@link censusFlags}. */
-  readonly #hosts = new HostMap<number>();
+  readonly #hosts = new SequentialMap<number>();
 
   isOverdue(key: string): boolean {
     return this.#all.overdue > 0 && ((this.#hosts.get(key) ?? 0) & censusFlags.overdue) !== 0;
@@ -225,7 +225,7 @@ class CensusKeys {
     this.#hosts.delete(key);
   }
 
-  of(failures: HostMap<HostFailure>, isDirect: boolean): Census {
+  of(failures: SequentialMap<HostFailure>, isDirect: boolean): Census {
     const wanted = censusFlags.overdue | (isDirect ? censusFlags.direct : 0);
     return { ...(isDirect ? this.direct : this.#all), failures: this.#counted(failures, wanted) };
   }
@@ -244,7 +244,7 @@ class CensusKeys {
     }
   }
 
-  *#counted(failures: HostMap<HostFailure>, wanted: number): Generator<Failure> {
+  *#counted(failures: SequentialMap<HostFailure>, wanted: number): Generator<Failure> {
     for (const key of failures.keys())
       if (((this.#hosts.get(key) ?? 0) & wanted) === wanted) yield failures.get(key)!;
   }

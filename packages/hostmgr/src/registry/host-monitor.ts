@@ -236,7 +236,7 @@ export class HostMonitor {
     if (before !== undefined && before !== host.key && this.#registry.host(before) === undefined)
       this.#drop(before);
     this.#share.add(host.key);
-    this.#gone.delete(host.key);
+    if (this.#gone.size > 0) this.#gone.delete(host.key);
     this.#updated.add(host.key);
     this.#writer.touched(host.key);
     this.#schedule(host);

@@ -1,4 +1,4 @@
-import { HostMap } from "@mon/base/internal";
+import { SequentialMap } from "@mon/base/internal";
 import {
   afterResult,
   type CheckResult,
@@ -55,7 +55,7 @@ export class HostRegistry {
   readonly #thresholds: CheckThresholds;
   readonly #hostsMax: number;
   readonly #merged: ((key: string) => void) | undefined;
-  readonly #hosts = new HostMap<Host>();
+  readonly #hosts = new SequentialMap<Host>();
   /** Keys by address. */
   readonly #byAddress = new Map<string, string>();
   /** The last values of these fields, which the next host shares if its own are equal. */

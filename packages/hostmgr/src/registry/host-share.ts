@@ -1,4 +1,4 @@
-import { HostMap } from "@mon/base/internal";
+import { SequentialMap } from "@mon/base/internal";
 
 /** The broker that watches a host: the owner of its key on the ring. */
 export type OwnerOf = (hostKey: string) => string | undefined;
@@ -15,7 +15,7 @@ export interface ShareChange {
 export class HostShare {
   readonly #self: string;
   #ownerOf: OwnerOf;
-  readonly #mine = new HostMap<true>();
+  readonly #mine = new SequentialMap<true>();
 
   /** @param self - this broker's id on the ring */
   constructor(self: string, ownerOf: OwnerOf) {

@@ -23,7 +23,8 @@ type Labels = ReadonlyMap<string, string>;
 const labelSets = new Interner<Labels>();
 
 /** Returns a shared map with these labels, in their order. */
-export function internLabels(labels: Iterable<readonly [name: string, value: string]>): Labels {
-  const entries = [...labels];
-  return labelSets.intern(JSON.stringify(entries), () => new Map(entries));
+export function internLabels(labels: readonly (readonly [name: string, value: string])[]): Labels {
+  let key = "";
+  for (const [name, value] of labels) key += `${name.length},${value.length},${name}${value}`;
+  return labelSets.intern(key, () => new Map(labels));
 }

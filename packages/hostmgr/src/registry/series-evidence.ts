@@ -1,3 +1,4 @@
+import { SequentialMap } from "@mon/base/internal";
 import { internLabels } from "./interner.ts";
 
 type Labels = ReadonlyMap<string, string>;
@@ -29,7 +30,7 @@ interface SharedLabels {
 
 /** Infers a host's labels and identity from its reports, which come from several programs and through several brokers. */
 export class SeriesEvidence {
-  readonly #labels = new Map<string, SharedLabels>();
+  readonly #labels = new SequentialMap<SharedLabels>();
   readonly #lastEntries = new WeakMap<Labels, SharedLabels>();
   /** The identities of each host, the most recent last. */
   readonly #identities = new Map<string, MachineIdentity[]>();

@@ -1,4 +1,4 @@
-import { HostMap } from "@mon/base/internal";
+import { SequentialMap } from "@mon/base/internal";
 import type { Host, HostSender } from "../registry/host.ts";
 import { freshMs, type KeptRhythm } from "./report-deadlines.ts";
 
@@ -86,7 +86,7 @@ const questionsMax = 5_000;
  */
 export class SenderWaits {
   readonly #deps: SenderWaitsDeps;
-  readonly #waits = new HostMap<Wait>();
+  readonly #waits = new SequentialMap<Wait>();
   /** Where the next poll continues, if the last one has not reached all hosts. */
   #turn: Iterable<string> | undefined;
   #nextPollMs = Number.NEGATIVE_INFINITY;

@@ -30,10 +30,10 @@ export {
   isPlainGrpc,
   writeFrameHead,
 } from "./grpc-frames.ts";
-export { HostMap } from "./host-map.ts";
 export { InvalidInputError, isInvalidDocument } from "./invalid-input.ts";
 export { MessageError, type MessageErrorCode } from "./message-error.ts";
 export { asNewerVersion, isNewerVersion } from "./newer-version.ts";
+export { SequentialMap } from "./sequential-map.ts";
 export { sleep } from "./sleep.ts";
 export { decompress, decompressedSize } from "./snappy.ts";
 export { TokenBucket } from "./token-bucket.ts";

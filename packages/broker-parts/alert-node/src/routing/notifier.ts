@@ -247,6 +247,7 @@ function alertsToForward(
   all: readonly OutgoingAlert[],
 ): OutgoingAlert[] {
   const posted = all.filter((alert) => alert.posted?.isForwarded === false);
+  if (posted.length === 0) return [...evaluated];
   const keys = new Set(posted.map(({ labels }) => labels.key));
   return [...evaluated.filter(({ labels }) => !keys.has(labels.key)), ...posted];
 }

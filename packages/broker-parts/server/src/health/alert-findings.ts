@@ -39,6 +39,7 @@ export function withAlerts(
   findings: readonly Finding[],
   { alerts = [], silence, nowMs }: Pick<HealthFacts, "alerts" | "silence" | "nowMs">,
 ): Finding[] {
+  if (alerts.length === 0) return [...findings];
   const kinds = new Set(findings.map(({ kind }) => kind));
   const silentHosts = new Set(silence?.outages.flatMap(({ hosts }) => hosts));
   const isSilence = ({ name, instance }: AlertFacts): boolean =>

@@ -1,11 +1,11 @@
 /**
- * A map by host key that is fast when the same key is used again, or when keys are used in the order in which they were added. A fleet
+ * A map of hosts or alerts that is fast when the same key is used again, or when keys are used in the order in which they were added. A fleet
  * reports in turn, and is scanned in that order, so both are the rule. A lookup in a `Map` of 100,000 strings misses the CPU's cache several
  * times, and would cost more than all other work for a report.
  *
  * Its order of iteration is undefined. An iteration may miss entries that are added meanwhile.
  */
-export class HostMap<Value extends NonNullable<unknown>> {
+export class SequentialMap<Value extends NonNullable<unknown>> {
   readonly #indexes = new Map<string, number>();
   readonly #keys: (string | undefined)[] = [];
   readonly #values: (Value | undefined)[] = [];

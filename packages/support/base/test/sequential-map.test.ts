@@ -1,12 +1,12 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { HostMap } from "../src/host-map.ts";
+import { SequentialMap } from "../src/sequential-map.ts";
 
-it("a host map has the entries of a Map after the same changes", () => {
+it("a sequential map has the entries of a Map after the same changes", () => {
   const step = fc.tuple(fc.constantFrom("a", "b", "c", "d"), fc.option(fc.nat(3), { nil: undefined }));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 30, size: "max" }), (steps) => {
-      const [map, model] = [new HostMap<number>(), new Map<string, number>()];
+      const [map, model] = [new SequentialMap<number>(), new Map<string, number>()];
       for (const [key, value] of steps) {
         expect(map.get(key)).toBe(model.get(key));
         if (value === undefined) expect(map.delete(key)).toBe(model.delete(key));
