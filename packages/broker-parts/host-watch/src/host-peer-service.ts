@@ -4,7 +4,8 @@ import { HostState } from "@mon/proto";
 import type { HostPeerService } from "@mon/proto/internal";
 import type { Rejections } from "./fleet/rejections.ts";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
-import { activityMessage, eventOf, hostAnswer, outcomeMessage } from "./host-event-message.ts";
+import { activityMessage, hostAnswer, outcomeMessage } from "./host-event-message.ts";
+import { unpackEvents } from "./host-event-rows.ts";
 import type { HostGuards } from "./host-guards.ts";
 import { alarmMessage } from "./host-message.ts";
 import { type SenderProgressDeps, viewMessages } from "./senders/sender-progress.ts";
@@ -32,14 +33,11 @@ const lookMs = 5_000;
 export function createHostPeerService(deps: HostPeerServiceDeps): ServiceImpl<typeof HostPeerService> {
   const { nodeId: brokerId, accept, host, look, guards, rejections, now } = deps;
   return {
-    async tellOfHosts({ words, timeMs }) {
-      assertCount("events", words);
-      const aheadMs = now() - Number(timeMs);
+    async tellOfHosts(request) {
+      const events = unpackEvents(request, now() - Number(request.timeMs));
+      assertCount("events", events);
       const outcomes = await Promise.all(
-        words.map(async (message) => {
-          const event = eventOf(message, aheadMs);
-          return event === undefined ? "refused" : await accept(event);
-        }),
+        events.map((event) => (event === undefined ? "refused" : accept(event))),
       );
       const unreplicated = outcomes.flatMap((outcome, index) => (outcome === "unreplicated" ? [index] : []));
       return { fates: outcomes.map(outcomeMessage), unreplicated };

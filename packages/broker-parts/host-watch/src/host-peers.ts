@@ -1,5 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type ClusterState, ringOf } from "@mon/cluster";
+import { agreedCommandVersion, type ClusterState, ringOf, safeDefaultsSince } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
 import type { Host } from "@mon/hostmgr/hosts";
 import type { Confirmer, PeerCounts } from "@mon/hostmgr/internal";
@@ -14,6 +14,7 @@ import {
   hostOfAnswer,
   outcomeOf,
 } from "./host-event-message.ts";
+import { packEvents } from "./host-event-rows.ts";
 
 /** Dependencies of {@link HostPeers}. */
 export interface HostPeersDeps {
@@ -105,6 +106,11 @@ export class HostPeers implements Confirmer {
     return members.length - remaining > members.length / 3 ? lost : [];
   }
 
+  /** Whether no member runs 0.5.0. */
+  get areUpgraded(): boolean {
+    return this.#state !== undefined && agreedCommandVersion(this.#state) >= safeDefaultsSince;
+  }
+
   /** Undefined while no member is active. */
   ownerOf(key: string): string | undefined {
     return this.#ring?.owner(key);
@@ -143,7 +149,8 @@ export class HostPeers implements Confirmer {
   /** Sends events to another broker. @throws {ConnectError} when their outcomes are not known */
   async send(nodeId: string, events: readonly HostEvent[]): Promise<readonly HostEventOutcome[]> {
     const { nodeId: self, hostPeerOf, now } = this.#deps;
-    const request = { nodeId: self, words: events.map(eventMessage), timeMs: BigInt(now()) };
+    const packed = this.areUpgraded ? packEvents(events) : { words: events.map(eventMessage) };
+    const request = { nodeId: self, ...packed, timeMs: BigInt(now()) };
     const { fates, unreplicated } = await hostPeerOf(nodeId).tellOfHosts(request, {
       timeoutMs: callTimeoutMs,
     });

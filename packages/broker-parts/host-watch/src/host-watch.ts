@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { type Clock, monotonicNow } from "@mon/base/internal";
-import { agreedCommandVersion, type ClusterState, safeDefaultsSince } from "@mon/cluster";
+import type { ClusterState } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { HostRecord, HostsCommand } from "@mon/hostmgr/hosts";
 import {
@@ -135,8 +135,6 @@ export class HostWatch {
   readonly #senderViewOf: SenderLog["viewOf"] = (question) => this.#listener.senders.viewOf(question);
   #silence: { readonly untilMs: number; readonly found: HostSilence } | undefined;
   #clockOffsets: ReadonlyMap<string, number> = new Map();
-  /** Whether all members accept a limit of records in a command. */
-  #sendsRecordsMax = false;
   readonly #hostsMax = watchedHostsMax();
   /** Resolves with whether the last command was committed. */
   #proposing: Promise<boolean> = Promise.resolve(true);
@@ -487,7 +485,6 @@ export class HostWatch {
   }
 
   follow(state: ClusterState): void {
-    this.#sendsRecordsMax = agreedCommandVersion(state) >= safeDefaultsSince;
     this.#reshare((peers) => peers.follow(state));
   }
 
@@ -511,7 +508,7 @@ export class HostWatch {
   async #propose(command: HostsCommand): Promise<void> {
     const { log, logger } = this.#deps;
     const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(commitMsMax)]);
-    const proposal = log.propose(this.#sendsRecordsMax ? { ...command, hostsMax: recordsMax } : command, {
+    const proposal = log.propose(this.#peers?.areUpgraded ? { ...command, hostsMax: recordsMax } : command, {
       signal,
     });
     const previous = this.#proposing;
