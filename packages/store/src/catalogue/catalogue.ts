@@ -131,6 +131,8 @@ export class Catalogue {
   readonly #dictionaryMemory = new DictionaryMemory();
   readonly #ordered = new OrderedIds((hostId) => this.#hosts.has(hostId));
   #series = 0;
+  /** No host has ever had more series than this. */
+  #hostSeriesMax = 0;
   #evictions = 0;
   #limits: SeriesLimits = defaultSeriesLimits;
 
@@ -190,10 +192,13 @@ export class Catalogue {
   }
 
   /**
-   * The number of active series above the hosts' limits. O(hosts), plus O(series) for each host whose total is above its limit.
+   * The number of active series above the hosts' limits. O(hosts) once any host has been that large, plus O(series) for
+   * each host whose total is above its limit.
    */
   get seriesOverLimit(): number {
     let over = this.evicted.seriesOver(this.#limits);
+    const { maxSeriesPerHost, maxSeriesPerSource } = this.#limits;
+    if (this.#hostSeriesMax <= Math.min(maxSeriesPerHost, maxSeriesPerSource)) return over;
     for (const host of this.#hosts.values()) {
       if (new SeriesRoom(host.series, this.#limits).excess === 0) continue;
       over += new SeriesRoom(host.series, this.#limits, host.endedSeries()).excess;
@@ -348,7 +353,7 @@ export class Catalogue {
     if (!found.isKnown) {
       found.dictionary.add(fragment.bytes, found, (place) => {
         const { number, isNew } = host.series.add(samples[place]!);
-        if (isNew) this.#series++;
+        if (isNew) this.#count(host);
         if (isNew && hasInstance(samples[place]!)) host.retired?.unchecked.add(number);
         return { number, flags: samples[place]!.flags };
       });
@@ -457,9 +462,14 @@ export class Catalogue {
     return hasChanged;
   }
 
+  #count({ series }: HostState): void {
+    this.#series++;
+    this.#hostSeriesMax = Math.max(this.#hostSeriesMax, series.size);
+  }
+
   /** Counts a new series that is not in the dictionary. Only those in it can be stored as unchecked, so the host is counted again. */
   #countNew(host: HostState, series: Series): void {
-    this.#series++;
+    this.#count(host);
     if (hasInstance(series)) host.retired?.invalidateCount();
   }
 

@@ -73,6 +73,13 @@ const guesses = new Int32Array(8_192);
 /** The size of the object itself. */
 const objectBytes = 170;
 
+let lastSerial = 0;
+
+function nextSerial(): number {
+  lastSerial = lastSerial === 0x7fff_ffff ? 1 : lastSerial + 1;
+  return lastSerial;
+}
+
 let foundSlots = new Int32Array(1_024);
 let foundWords = new Int32Array(2 * foundSlots.length);
 
@@ -94,6 +101,8 @@ export class DictionaryMemory {
  */
 export class SeriesDictionary {
   readonly hostId: string;
+  /** Identifies the dictionary among those of its host in this process. It has 31 bits, and is never 0. */
+  readonly serial: number = nextSerial();
   /** The host that was last sent after this one. One is enough, because all shards of a sender get the scrapes in the same order. */
   nextHostId: string | undefined;
   /** How many of the first slots have a rank, and how often the others were compared since. */

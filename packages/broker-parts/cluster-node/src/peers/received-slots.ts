@@ -5,6 +5,9 @@ import { decodeSlotFragments, decodeSlotNumbers, type SlotMapping } from "./slot
 /** Higher slots are not mapped, so their fragments keep their labels. This is above the most series that a host may have by default. */
 const slotsMax = 2 ** 24;
 
+/** Up to this length, a plain array takes less memory than a typed one. */
+const plainSlotsMax = 48;
+
 interface NumberedMapping extends SlotMapping {
   /** The sender's number for its dictionary. */
   readonly number: number;
@@ -53,8 +56,10 @@ export class ReceivedSlots {
     const last = this.#mappings.get(dictionary);
     const known = last?.number === number ? last : undefined;
     if (known !== undefined && known.slots.length >= length) return known;
-    const slots = new Int32Array(Math.max(dictionary.size, length + (known === undefined ? 0 : length >> 2)));
-    if (known !== undefined) slots.set(known.slots);
+    const size = Math.max(dictionary.size, length + (known === undefined ? 0 : length >> 2));
+    const slots = size <= plainSlotsMax ? new Array<number>(size).fill(0) : new Int32Array(size);
+    for (let slot = 0; known !== undefined && slot < known.slots.length; slot++)
+      slots[slot] = known.slots[slot]!;
     const mapping = { dictionary, number, slots };
     this.#mappings.set(dictionary, mapping);
     return mapping;

@@ -1,7 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { WriteReplicasRequestSchema, WriteReplicasResponse } from "@mon/proto/internal";
 import type { Fragment, WriteFate } from "@mon/store";
-import type { SeriesDictionary } from "@mon/store/internal";
 import { hasColumns, SlotFragment, SlotSet, slotsOf } from "@mon/store/internal";
 import { conflictCheckMessage, fatesFromMessages, fragmentMessage } from "./fragment-messages.ts";
 import { encodeSlotFragments, encodeSlotNumbers } from "./slot-messages.ts";
@@ -22,8 +21,6 @@ export interface EncodedCopies {
  */
 export class SentSlots {
   readonly #confirmed = new SlotSet();
-  readonly #numbers = new WeakMap<SeriesDictionary, number>();
-  #lastNumber = 0;
 
   /** @param withLabels - whether to send labels even for confirmed slots */
   encode(fragments: readonly Fragment[], withLabels: boolean): EncodedCopies {
@@ -42,7 +39,7 @@ export class SentSlots {
     return {
       message: {
         fragments: labelled.map((fragment) => this.#definitionOf(fragment)),
-        slotFragments: encodeSlotFragments(bare, (dictionary) => this.#numberOf(dictionary)),
+        slotFragments: encodeSlotFragments(bare),
         slotConflictChecks: bare.map(conflictCheckMessage),
       },
       note: ({ mapped, unmapped }) => {
@@ -64,17 +61,8 @@ export class SentSlots {
     const found = slotsOf(fragment);
     if (found === undefined) return message;
     return Object.assign(message, {
-      dictionary: this.#numberOf(found.dictionary),
+      dictionary: found.dictionary.serial,
       slots: encodeSlotNumbers(found),
     });
-  }
-
-  #numberOf(dictionary: SeriesDictionary): number {
-    let number = this.#numbers.get(dictionary);
-    if (number === undefined) {
-      number = ++this.#lastNumber;
-      this.#numbers.set(dictionary, number);
-    }
-    return number;
   }
 }

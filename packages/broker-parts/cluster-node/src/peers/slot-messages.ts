@@ -12,7 +12,7 @@ export interface SlotMapping {
   /** The receiver's dictionary. */
   readonly dictionary: SeriesDictionary;
   /** The receiver's slot plus 1, or 0 where it is not known. */
-  readonly slots: Int32Array;
+  readonly slots: Int32Array | number[];
 }
 
 export function encodeSlotNumbers({ count, slots }: SampleSlots): Uint8Array {
@@ -28,10 +28,7 @@ export function decodeSlotNumbers({ buffer, byteOffset, length }: Uint8Array): n
   return slots;
 }
 
-export function encodeSlotFragments(
-  fragments: readonly SlotFragment[],
-  numberOf: (dictionary: SeriesDictionary) => number,
-): Uint8Array {
+export function encodeSlotFragments(fragments: readonly SlotFragment[]): Uint8Array {
   let size = 0;
   for (const { hostId, samples } of fragments)
     size += headBytes + hostId.length + sampleBytes * samples.count;
@@ -43,7 +40,7 @@ export function encodeSlotFragments(
     bytes[at++] = hostId.length;
     for (let i = 0, { length } = hostId; i < length; i++) bytes[at++] = hostId.charCodeAt(i);
     view.setFloat64(at, timestampMs, true);
-    view.setUint32(at + 8, numberOf(dictionary), true);
+    view.setUint32(at + 8, dictionary.serial, true);
     view.setUint32(at + 12, count, true);
     at += headBytes - 1;
     for (let i = 0; i < count; i++, at += sampleBytes) {
