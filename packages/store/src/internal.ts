@@ -196,7 +196,7 @@ export {
   wholeSeriesOf,
   withoutPartLabel,
 } from "./sample/histogram-part.ts";
-export { Layout, Layouts } from "./sample/layout.ts";
+export { Layout, Layouts, layoutHash } from "./sample/layout.ts";
 export { noInstance, SampleFlag, type ValueBits } from "./sample/sample.ts";
 export { SampleFrame, stripValues } from "./sample/sample-frame.ts";
 export { compareRuns, compareSeries } from "./sample/series-order.ts";

@@ -112,7 +112,7 @@ export class InstanceGuard {
   /** `db-1`, `db-1:9100` and `http://db-1/health` all name `db-1`. @returns empty for a value that names no host */
   #hostNamedBy(instance: string): string {
     if (instance === noInstance) return "";
-    // `idOf` truncates ids to 127 characters, so a valid id of the maximum length, 128, is used as it is.
+    // `hostIdFromAddress` truncates ids to 127 characters, so a valid id of the maximum length, 128, is used as it is.
     return /^[A-Za-z0-9][\w.-]{127}$/.test(instance) ? instance : hostIdFromAddress(instance);
   }
 

@@ -1,5 +1,5 @@
 import { decodeSamples } from "@mon/store";
-import { Layout, tag, type WordBuffer } from "@mon/store/internal";
+import { Layout, layoutHash, tag, type WordBuffer } from "@mon/store/internal";
 import { isKeptValueAt } from "./check-sample.ts";
 import { doubleAt } from "./double.ts";
 import { type IntakeRules, isInRange, type RangeRule, type RangeRules } from "./rules.ts";
@@ -132,13 +132,6 @@ function rangesOfValues(
   return rules.some((rule) => rule !== undefined) ? rules : undefined;
 }
 
-/** Maximum number of layouts of the same length that a lookup compares. */
-const perLengthMax = 8;
-/**
- * Maximum number of lengths in the index. Adding another clears the index; older layouts are then found only through their host.
- */
-const lengthsMax = 4_096;
-
 /**
  * A cache of layouts that were checked by one set of rules, bounded in bytes. Eviction is CLOCK with random admission: when the
  * cache is full, about one new layout in eight replaces one that was not used in the last round. So frequent layouts are
@@ -158,8 +151,8 @@ export class KnownLayouts {
    * State of the random generator for admission to a full cache. Admitting every eighth layout could always skip the same ones.
    */
   #random = 1;
-  /** The slots of the most recent layouts, by their length as sent. A slot may have been reused for another layout since. */
-  readonly #byLength = new Map<number, { readonly slots: number[]; next: number }>();
+  /** The slots by the {@link layoutHash} of their layouts as sent. Of two with the same hash, the older is found only as a guess. */
+  readonly #byHash = new Map<number, number>();
 
   /** @param bytesMax - approximate memory, in bytes; 0 turns the cache off */
   constructor(bytesMax: number, rules: IntakeRules, ranges: RangeRules) {
@@ -171,10 +164,8 @@ export class KnownLayouts {
   /** The slot of the layout of some samples, or −1. @param guess - a slot to try first */
   find(samples: WordBuffer, guess: number): number {
     if (this.#covers(guess, samples)) return guess;
-    const candidates = this.#byLength.get(samples.length);
-    if (candidates === undefined) return -1;
-    for (const slot of candidates.slots) if (this.#covers(slot, samples)) return slot;
-    return -1;
+    const slot = this.#byHash.get(layoutHash(samples.bytes.subarray(0, samples.length))) ?? -1;
+    return this.#covers(slot, samples) ? slot : -1;
   }
 
   /** The layout in a slot that {@link KnownLayouts.find} or {@link KnownLayouts.learn} has just returned. */
@@ -229,15 +220,7 @@ export class KnownLayouts {
     this.#slots[slot] = layout;
     this.#used[slot] = false;
     this.#bytes += layout.memoryBytes;
-    const { length } = layout.sent;
-    const known = this.#byLength.get(length);
-    if (known === undefined) {
-      if (this.#byLength.size === lengthsMax) this.#byLength.clear();
-      this.#byLength.set(length, { slots: [slot], next: 1 });
-    } else {
-      known.slots[known.next % perLengthMax] = slot;
-      known.next++;
-    }
+    this.#byHash.set(layoutHash(layout.sent.blank), slot);
     return slot;
   }
 
@@ -254,6 +237,8 @@ export class KnownLayouts {
       }
       this.#slots[slot] = undefined;
       this.#free.push(slot);
+      const hash = layoutHash(layout.sent.blank);
+      if (this.#byHash.get(hash) === slot) this.#byHash.delete(hash);
       this.#bytes -= layout.memoryBytes;
       return;
     }

@@ -144,6 +144,17 @@ describe("a reader that knows layouts", () => {
     expect(new Set(layouts).size).toBe(1);
   });
 
+  it("finds the layouts of many sites that have the same length, also for a host that it has never seen", () => {
+    const reader = new BatchReader(defaultRules);
+    const layoutsOf = (round: number) =>
+      Array.from({ length: 50 }, (_, site) => {
+        const samples = [{ name: "a", value: round, labels: { site: `${100 + site}` } }];
+        return reader.read([encodeReport(`host-${round}-${site}`, now, samples)], now).fragments[0]!.layout!
+          .serial;
+      });
+    expect(layoutsOf(2)).toEqual(layoutsOf(1));
+  });
+
   it("gives those of the two orders one fragment", () => {
     const reader = new BatchReader(defaultRules);
     const [a, b] = [

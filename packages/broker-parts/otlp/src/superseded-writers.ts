@@ -1,5 +1,6 @@
 import { AggregationTemporality, type Metric, type ResourceMetrics } from "@mon/proto/internal";
 import { mixFirst, mixSecond } from "@mon/store/internal";
+import { LRUCache } from "lru-cache";
 import type { ClusterWriters } from "./cluster-writers.ts";
 import { hashOfText, wideHash } from "./hashes.ts";
 import { textOf } from "./labels.ts";
@@ -22,8 +23,8 @@ const silenceNs = 300_000_000_000n;
  * that are sent with them tell their writers apart.
  */
 export class SupersededWriters {
-  /** By a hash of the stream, the most recently used last. */
-  readonly #newest = new Map<number, NewestWriter>();
+  /** By a hash of the stream. */
+  readonly #newest = new LRUCache<number, NewestWriter>({ maxSize: streamsMax, sizeCalculation: () => 1 });
   readonly #cluster: ClusterWriters | undefined;
 
   constructor(cluster: ClusterWriters | undefined) {
@@ -58,9 +59,7 @@ export class SupersededWriters {
     if (newest === undefined || startNs > newest.startNs || timeNs - newest.lastNs > silenceNs)
       newest = { startNs, firstNs: timeNs, lastNs: timeNs };
     else if (startNs === newest.startNs && timeNs > newest.lastNs) newest.lastNs = timeNs;
-    this.#newest.delete(key);
     this.#newest.set(key, newest);
-    if (this.#newest.size > streamsMax) this.#newest.delete(this.#newest.keys().next().value!);
     return startNs < newest.startNs && timeNs >= newest.firstNs;
   }
 }

@@ -53,6 +53,8 @@ const generationsMax = 3;
 const definedRoomMax = 2 ** 30;
 /** A generation has room for this many values of each series that it defines. */
 const scrapesPerGeneration = 15;
+/** What the report of a small host takes in the journal. */
+const reportBytesMin = 64;
 
 /** Adds writes to the catalogue and the journal, applies back-pressure, and starts a new generation when one is full or old. */
 export class Writer {
@@ -206,15 +208,17 @@ export class Writer {
   /**
    * Each generation defines its series again, queries index them again, and each flush decodes them. To amortize that, definitions
    * and their index do not count as samples. The samples of further scrapes may follow while all this takes less than half of the
-   * catalogue's memory. Long labels may take up to all of it.
+   * catalogue's memory. Long labels may take up to all of it. A flush also has a cost for each host, so small hosts get room too.
    */
   get #isActiveFull(): boolean {
     const { journal, catalogue, generationBytes, hostBytesMax } = this.#deps;
-    const { bytes, indexBytes, definedBytes, definedSeries, evictedBytes } = journal.head.active;
+    const { bytes, indexBytes, definedBytes, definedSeries, evictedBytes, hosts } = journal.head.active;
     if (evictedBytes > Math.max(generationBytes, hostBytesMax / 4)) return true;
     const roomMax = Math.min(catalogue.memoryBytes, hostBytesMax / 2, definedRoomMax);
     const seriesBytes = definedBytes + indexBytes;
-    const valueBytes = scrapesPerGeneration * Float64Array.BYTES_PER_ELEMENT * definedSeries;
+    const valueBytes =
+      scrapesPerGeneration *
+      Math.max(Float64Array.BYTES_PER_ELEMENT * definedSeries, reportBytesMin * hosts.size);
     const room = Math.max(seriesBytes, Math.min(seriesBytes + valueBytes, catalogue.memoryBytes / 2));
     return bytes + indexBytes >= generationBytes + Math.min(room, roomMax);
   }

@@ -7,15 +7,16 @@ export class WordBuffer {
   words: Int32Array = new Int32Array(256);
   /** Bytes in use. */
   length = 0;
-  #bytes = new Uint8Array(this.words.buffer);
+  /** The same memory. */
+  bytes: Uint8Array = new Uint8Array(this.words.buffer);
 
   /** Replaces the content by a copy of some bytes. */
   put(bytes: Uint8Array): void {
-    if (bytes.length > this.#bytes.length) {
+    if (bytes.length > this.bytes.length) {
       this.words = new Int32Array(2 ** Math.ceil(Math.log2(bytes.length / 4)));
-      this.#bytes = new Uint8Array(this.words.buffer);
+      this.bytes = new Uint8Array(this.words.buffer);
     }
-    this.#bytes.set(bytes);
+    this.bytes.set(bytes);
     this.length = bytes.length;
   }
 }

@@ -168,35 +168,45 @@ function canonicalValueOffsets(bytes: Uint8Array): number[] {
   return offsets;
 }
 
-/** The number of layouts that are cached for each fragment length. Above it, the oldest is evicted. */
-const perLengthMax = 16;
-/** The cache is cleared above this many distinct lengths or fragment bytes. A layout takes twice the bytes of its fragment. */
-const lengthsMax = 1_024;
-const bytesMax = 2 * 1024 * 1024;
+/** Hashes encoded samples without their values. They may be malformed, and their fields may be in any order. */
+export function layoutHash(bytes: Uint8Array): number {
+  let hash = bytes.length;
+  for (let start = 0, end = 0; start < bytes.length; start = end) {
+    end = Math.min(fieldEnd(bytes, start), bytes.length);
+    for (let at = varintEnd(bytes, start + 1), next = at; at < end; at = next) {
+      const isText = bytes[at] === tag.name || bytes[at] === tag.labels;
+      next = bytes[at] === tag.value ? at + 9 : isText ? fieldEnd(bytes, at) : varintEnd(bytes, at + 1);
+      if (bytes[at] === tag.value) continue;
+      for (let i = at; i < next && i < end; i++) hash = (Math.imul(hash, 31) + bytes[i]!) | 0;
+    }
+    hash ^= end;
+  }
+  return hash;
+}
+
+/** The cache is cleared above this many bytes. A layout takes twice the bytes of its fragment, and a fixed amount. */
+const bytesMax = 4 * 1024 * 1024;
+const fixedBytes = 900;
 
 /** Finds the layouts of fragments that come without one, so that equal ones share an object. */
 export class Layouts {
-  readonly #byLength = new Map<number, Layout[]>();
+  readonly #byHash = new Map<number, Layout>();
+  #last: Layout | undefined;
   #bytes = 0;
 
   /** The layout of canonical bytes: one that is known, or a new one. */
   of(bytes: Uint8Array): Layout {
-    let candidates = this.#byLength.get(bytes.length);
-    const known = candidates?.find((layout) => layout.fits(bytes));
-    if (known !== undefined) return known;
-    if (this.#bytes > bytesMax || (candidates === undefined && this.#byLength.size === lengthsMax)) {
-      this.#byLength.clear();
+    if (this.#last?.fits(bytes)) return this.#last;
+    const hash = layoutHash(bytes);
+    this.#last = this.#byHash.get(hash);
+    if (this.#last?.fits(bytes)) return this.#last;
+    if (this.#bytes > bytesMax) {
+      this.#byHash.clear();
       this.#bytes = 0;
-      candidates = undefined;
     }
-    if (candidates === undefined) {
-      candidates = [];
-      this.#byLength.set(bytes.length, candidates);
-    }
-    const layout = new Layout(bytes);
-    if (candidates.length === perLengthMax) candidates.shift();
-    else this.#bytes += bytes.length;
-    candidates.push(layout);
-    return layout;
+    this.#last = new Layout(bytes);
+    this.#byHash.set(hash, this.#last);
+    this.#bytes += fixedBytes + 2 * bytes.length;
+    return this.#last;
   }
 }
