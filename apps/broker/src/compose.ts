@@ -78,6 +78,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     time,
     health,
     intake: () => ingestion.intake,
+    openAccount: () => queries.deps.runner.openAccount(),
     isOverloaded: () => ingestion.shedder.isOverloaded,
     isConfigSettled: () => configuration.isSettled,
   });

@@ -21,6 +21,7 @@ import {
 } from "@mon/store";
 import type { ChecksumRequest, SeriesDictionary } from "@mon/store/internal";
 import {
+  allTime,
   BaseStore,
   ChangeLog,
   type CompleteStore,
@@ -36,6 +37,7 @@ import {
   type Loss,
   latestOfHosts,
   listMatchingHosts,
+  type MemoryAccount,
   type PackResult,
   type Piece,
   type PieceName,
@@ -107,6 +109,10 @@ export interface LevelStoreDeps {
 
 type State = "new" | "opening" | "open" | "closing" | "closed";
 
+/** Instant queries read the last values of this much time by default. */
+const recentMs = 300_000;
+/** Up to this many evicted hosts are read back in one batch. */
+const readBackHostsMax = 256;
 /** Fragments that an import writes at once. */
 const importFragments = 500;
 
@@ -331,11 +337,13 @@ export class LevelStore extends BaseStore implements CompleteStore {
   override async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     const reads = this.#reads();
     try {
-      for await (const host of reads.select(selector)) {
-        this.#assertOpen();
-        selector.signal?.throwIfAborted();
-        this.#conflicts += host.conflicts ?? 0;
-        yield host;
+      for await (const hosts of reads.select(selector)) {
+        for (let i = 0; i < hosts.length; i++) {
+          this.#assertOpen();
+          selector.signal?.throwIfAborted();
+          this.#conflicts += hosts[i]!.conflicts ?? 0;
+          yield hosts[i]!;
+        }
       }
     } catch (error) {
       selector.signal?.throwIfAborted();
@@ -372,6 +380,14 @@ export class LevelStore extends BaseStore implements CompleteStore {
     }
   }
 
+  /** The last values of evicted hosts have to be read back, which costs as much as finding about twenty hosts in the indexes. */
+  override get isLatestCostly(): boolean {
+    const catalogue = this.#directory.contents?.catalogue;
+    if (catalogue === undefined || catalogue.evicted.size <= readBackHostsMax) return false;
+    const recent = catalogue.evicted.within({ ...allTime, startMs: this.#deps.now() - recentMs }).length;
+    return recent > Math.max(readBackHostsMax, catalogue.hostsInMemory / 20);
+  }
+
   async latest(
     hostIds: readonly string[],
     matchers?: CompiledMatchers,
@@ -399,8 +415,8 @@ export class LevelStore extends BaseStore implements CompleteStore {
     return metricsWithRetired(this.#readable().retired, selector);
   }
 
-  override async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
-    return labelCountsWithRetired(this.#readable().retired, signal);
+  override async labelCounts(signal?: AbortSignal, memory?: MemoryAccount): Promise<LabelCounts> {
+    return labelCountsWithRetired(this.#readable().retired, signal, memory);
   }
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {

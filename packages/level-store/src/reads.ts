@@ -1,3 +1,4 @@
+import { nextQueryTurn } from "@mon/base/node";
 import {
   blockMs,
   type ColumnSlice,
@@ -11,7 +12,12 @@ import {
 import type { Catalogue, ChecksumRequest } from "@mon/store/internal";
 import {
   allTime,
+  HeldMemory,
   type HostUsage,
+  type InTurns,
+  inTurns,
+  listTargetsInMemory,
+  listValuesInMemory,
   type SeriesTarget,
   type SnapshotRequest,
   type StoreSnapshot,
@@ -23,10 +29,12 @@ import { type ChunkSelectDeps, selectWithChunks, targetsInChunks } from "./chunk
 import { type ReadDeps, readColumns } from "./chunks/slice-reader.ts";
 import type { Database } from "./database/database.ts";
 import type { Journal } from "./journal/journal.ts";
-import { listLabelValues, listSeries, listTargets, type SelectDeps, selectSeries } from "./query/select.ts";
+import { PartFilter } from "./query/part-filter.ts";
+import { listLabelValues, listSeries, listTargets, type SelectDeps, selectTogether } from "./query/select.ts";
 import { listUsage } from "./query/usage.ts";
 import { type RetiredReadDeps, seriesWithRetired } from "./retirement/retired-reads.ts";
 import type { Segment, SegmentList } from "./segments/segment-list.ts";
+import { partOf } from "./segments/series-parts.ts";
 import { takeSnapshot } from "./snapshot/take-snapshot.ts";
 
 const emptyHead: SelectDeps["head"] = { pin: () => ({ parts: [], [Symbol.dispose]() {} }) };
@@ -85,8 +93,20 @@ export class Reads {
 
   async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
     const { range } = selector;
+    if (range === undefined || selector.isForLatest) {
+      const listed = await this.#fromMemory(selector, (hold) =>
+        listTargetsInMemory(this.#contents.catalogue, selector, hold),
+      );
+      if (listed !== undefined) return listed;
+    }
+    if (range === undefined) {
+      const keyOf = ({ hostId, labels }: SeriesTarget): string => partOf(hostId, labels).key;
+      return await this.#fromIndex(selector, keyOf, (within) =>
+        this.targets({ ...selector, isApproximate: false, isForLatest: false, range: within }),
+      );
+    }
     const deps = this.#chunkDeps(selector);
-    if (range === undefined || deps.chunkHostIds === undefined) return undefined;
+    if (deps.chunkHostIds === undefined) return undefined;
     const indexed = await listTargets(this.#searchDeps(selector), { ...selector, range });
     if (indexed === undefined || deps.chunkHostIds.length === 0) return indexed;
     const replaced = new Set(deps.chunkHostIds);
@@ -96,29 +116,65 @@ export class Reads {
   }
 
   async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined> {
-    const { catalogue, retired } = this.#contents;
+    const { catalogue } = this.#contents;
     const { range } = selector;
     if (this.mayHaveChunks(selector)) return undefined;
     const valuesIn = (within: TimeRange): Promise<string[] | undefined> =>
       listLabelValues(this.#searchDeps(selector), label, { ...selector, range: within });
     if (range !== undefined) return await valuesIn(range);
-    // The catalogue lists its own series quickly, but retired ones take far longer than reading the index.
-    if (catalogue.retired.size === 0) return undefined;
-    // The index cannot tell whether a trim has removed a value that ends in the block of its cutoff.
-    const startMs = retired.trimmedMs();
-    const possible = await valuesIn({ ...allTime, startMs });
-    const certain = await valuesIn({ ...allTime, startMs: startMs + blockMs });
-    return certain?.length === possible?.length ? certain : undefined;
+    const listed = await this.#fromMemory(selector, (hold) =>
+      listValuesInMemory(catalogue, label, selector, hold),
+    );
+    return listed ?? (await this.#fromIndex(selector, (value) => value, valuesIn));
+  }
+
+  /** Makes a list from the catalogue's index, if the catalogue has all selected series in memory. */
+  async #fromMemory<T>(
+    selector: SeriesSelector,
+    list: (hold: (bytes: number) => void) => InTurns<T | undefined>,
+  ): Promise<T | undefined> {
+    const { catalogue } = this.#contents;
+    const { range = allTime, signal } = selector;
+    const hasAll = (): boolean =>
+      catalogue.evicted.within(range).length === 0 &&
+      [...catalogue.retired.values()].every(({ untilMs }) => untilMs < range.startMs);
+    if (namesFewHosts(selector) || !hasAll()) return undefined;
+    using held = new HeldMemory(selector.memory);
+    const listed = await inTurns(list(held.hold), async () => {
+      await nextQueryTurn(signal);
+      signal?.throwIfAborted();
+    });
+    return hasAll() ? listed : undefined;
+  }
+
+  /** Makes a list without a range from the indexes. Listing evicted hosts and retired series takes far longer. */
+  async #fromIndex<T>(
+    selector: SeriesSelector,
+    keyOf: (item: T) => string,
+    listIn: (range: TimeRange) => Promise<readonly T[] | undefined>,
+  ): Promise<readonly T[] | undefined> {
+    const { catalogue, retired } = this.#contents;
+    if (catalogue.retired.size === 0 && (catalogue.evicted.size === 0 || namesFewHosts(selector)))
+      return undefined;
+    // The index cannot tell whether a trim has removed an item that ends in the block of its cutoff.
+    const startMs = Math.max(retired.trimmedMs(), allTime.startMs);
+    const doubtful = await listIn({ startMs, endMs: startMs + blockMs - 1 });
+    const certain = doubtful && (await listIn({ ...allTime, startMs: startMs + blockMs }));
+    if (certain === undefined || doubtful!.length === 0) return certain;
+    const keys = new Set(doubtful!.map(keyOf));
+    for (const item of certain) keys.delete(keyOf(item));
+    return keys.size === 0 ? certain : undefined;
   }
 
   columns(request: ReadRequest): AsyncIterable<ColumnSlice> {
     return readColumns(this.#deps, request);
   }
 
-  select(selector: SampleSelector): AsyncIterable<HostRuns> {
-    if (!this.mayHaveChunks(selector)) return selectSeries(this.#searchDeps(selector), selector);
+  /** Yields the results of small hosts together. */
+  select(selector: SampleSelector): AsyncIterable<readonly HostRuns[]> {
+    if (!this.mayHaveChunks(selector)) return selectTogether(this.#searchDeps(selector), selector);
     this.#contents.merger.areChunksQueried = true;
-    return selectWithChunks(this.#chunkDeps(selector), selector);
+    return singly(selectWithChunks(this.#chunkDeps(selector), selector));
   }
 
   /** Only the main thread uses LevelDB, so there is no snapshot while it may have chunks of the selected samples. */
@@ -172,6 +228,17 @@ export class Reads {
       );
     return { ...this.#deps, ...(isAbsent && { head: emptyHead }) };
   }
+}
+
+/** Listing the series of up to this many hosts costs less than a pass over the series of all. */
+const fewHostsMax = 256;
+
+function namesFewHosts(selector: SeriesSelector): boolean {
+  return (new PartFilter(selector).hostIds?.size ?? Number.POSITIVE_INFINITY) <= fewHostsMax;
+}
+
+async function* singly<T>(items: AsyncIterable<T>): AsyncGenerator<readonly T[]> {
+  for await (const item of items) yield [item];
 }
 
 /** Merges two lists that are in order of host id. A host that is in both is taken from `replacements`. */

@@ -8,6 +8,7 @@ import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
 import { Directory } from "../src/segments/segment-index.ts";
 import { Segment } from "../src/segments/segment-list.ts";
 import { partOf } from "../src/segments/series-parts.ts";
+import { TargetTable } from "../src/segments/target-table.ts";
 import { collect, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
@@ -160,4 +161,14 @@ it("a directory restores its targets and hosts from their bytes", () => {
   for (const [index, value] of values.entries())
     expect(targets.withValues("host", new Set([value]))).toEqual([1 + index]);
   expect(targets.withValues("instance", new Set(["x"]))).toEqual([1, 2, 3, 4, 5]);
+});
+
+it("a table of targets has the keys of their parts, and orders them as strings", () => {
+  const values = ["b", "a", "a b", '"', "\\", "\n", "é", "\uffff", "\u{1f600}", "x".repeat(2_000)];
+  const parts = values.map((value) => partOf("h", [{ name: "instance", value }]));
+  const table = new TargetTable();
+  for (const { name, labels } of parts) table.numberOf(name, [...labels, { name: "job", value: "x" }]);
+  expect(parts.map((_, number) => table.at(number))).toEqual(parts);
+  const sorted = parts.map(({ key }) => key).sort();
+  expect([...table.ranks()]).toEqual(parts.map(({ key }) => sorted.indexOf(key)));
 });

@@ -130,15 +130,18 @@ it.each(layouts)(
 );
 
 it("decodes hosts into the memory of those that were released", async () => {
-  const store = await storeOfHosts(30);
+  const store = await storeOfHosts(120);
   const [lent, buffers] = [[] as ReturnType<typeof bitsOf>, new Set<ArrayBufferLike>()];
+  let releases = 0;
   for await (const host of store.select({ range })) {
     lent.push(...bitsOf([host]));
-    if (lent.length > 1) for (const { values } of host.runs) buffers.add(values.buffer);
-    host.release!();
+    // Small hosts are decoded together, and only the last of them has `release`.
+    if (releases > 0) for (const { values } of host.runs) buffers.add(values.buffer);
+    if (host.release !== undefined) releases++;
+    host.release?.();
   }
   expect(lent).toEqual(bitsOf(await collect(store.select({ range }))));
-  expect([lent.length, buffers.size]).toEqual([30, 1]);
+  expect([lent.length, buffers.size]).toEqual([120, 1]);
 });
 
 it("ignores a release after the next host has been requested", async () => {

@@ -9,8 +9,9 @@ import { allTime } from "@mon/store/internal";
 import { chunkRecords } from "../src/chunks/chunk-records.ts";
 import { Contents } from "../src/contents.ts";
 import { type ClosedGeneration, closedOf, hostsOfGeneration } from "../src/head/closed-generation.ts";
-import { PartNumbers, seriesOf } from "../src/segments/series-parts.ts";
+import { seriesOf } from "../src/segments/series-parts.ts";
 import { ShapeNumbers } from "../src/segments/shape-numbers.ts";
+import { TargetTable } from "../src/segments/target-table.ts";
 
 /** For a directory, whether its store keeps chunks now. It is looked up when the directory is opened. */
 export const keepsChunks: Map<string, () => boolean> = new Map();
@@ -44,14 +45,14 @@ Contents.load = async (deps) => {
 };
 
 function* columnsOf(generation: ClosedGeneration): Generator<[Partition, SeriesColumn[]]> {
-  const numbers = { shapes: new ShapeNumbers(), targets: new PartNumbers() };
+  const numbers = { shapes: new ShapeNumbers(), targets: new TargetTable() };
   for (const host of hostsOfGeneration(generation, numbers)) {
     for (const block of host.blocks(allTime)) {
       const kinds = host.hasMixedKinds ? host.kinds(block) : [];
       const columns = host.samples(block).flatMap(({ timestampsMs, values, flags }, i) => {
         if (values.length === 0) return [];
         const { shape, target, kind } = host.series[i]!;
-        const series = seriesOf(numbers.shapes.at(shape), numbers.targets.parts[target]!, kinds[i] ?? kind);
+        const series = seriesOf(numbers.shapes.at(shape), numbers.targets.at(target), kinds[i] ?? kind);
         return { series, timestampsMs, values, flags: flags ?? new Uint32Array(values.length) };
       });
       if (columns.length > 0) yield [{ hostId: host.hostId, blockStartMs: block.startMs }, columns];

@@ -41,6 +41,7 @@ import {
   latestOfHosts,
   listHostsWhole,
   listMetricsInTurns,
+  type MemoryAccount,
   type SeriesLimits,
   selectSeriesInTurns,
 } from "@mon/store/internal";
@@ -411,10 +412,10 @@ export class RedisStore extends BaseStore implements CompleteStore {
     );
   }
 
-  override async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
+  override async labelCounts(signal?: AbortSignal, memory?: MemoryAccount): Promise<LabelCounts> {
     const { mirror } = this.#usable();
     await mirror.refresh();
-    return countLabels(mirror.catalogue, mirror.stored, () => nextQueryTurn(signal), signal);
+    return countLabels(mirror.catalogue, mirror.stored, () => nextQueryTurn(signal), { signal, memory });
   }
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {

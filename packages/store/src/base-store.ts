@@ -4,6 +4,7 @@ import { chunksOfPartitions } from "./chunk/export-chunks.ts";
 import { StoreError } from "./errors.ts";
 import type { Fragment } from "./fragment/fragment.ts";
 import type { Loss } from "./loss/loss.ts";
+import type { MemoryAccount } from "./read/memory-account.ts";
 import { selectByHost } from "./read/select-by-host.ts";
 import type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
 import { usageOfSamples } from "./read/usage.ts";
@@ -90,7 +91,7 @@ export abstract class BaseStore implements AsyncDisposable {
     return undefined;
   }
 
-  async labelCounts(_signal?: AbortSignal): Promise<LabelCounts | undefined> {
+  async labelCounts(_signal?: AbortSignal, _memory?: MemoryAccount): Promise<LabelCounts | undefined> {
     return undefined;
   }
 

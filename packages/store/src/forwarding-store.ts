@@ -2,6 +2,7 @@ import type { ChangeLog } from "./change-log.ts";
 import type { Fragment } from "./fragment/fragment.ts";
 import type { Loss } from "./loss/loss.ts";
 import type { CompiledMatchers } from "./matcher/matcher.ts";
+import type { MemoryAccount } from "./read/memory-account.ts";
 import type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
 import type {
   ColumnSlice,
@@ -142,8 +143,8 @@ export abstract class ForwardingStore implements Omit<CompleteStore, Own> {
     return this.use((store) => store.snapshot(request));
   }
 
-  labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined> {
-    return this.use((store) => store.labelCounts(signal));
+  labelCounts(signal?: AbortSignal, memory?: MemoryAccount): Promise<LabelCounts | undefined> {
+    return this.use((store) => store.labelCounts(signal, memory));
   }
 
   forgetSeries(): void {

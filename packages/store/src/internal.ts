@@ -32,10 +32,11 @@ export { HostRecords, hostHash } from "./catalogue/host-records.ts";
 export { HostState } from "./catalogue/host-state.ts";
 export { isKeyBefore } from "./catalogue/key-order.ts";
 export { countHost, countLabels } from "./catalogue/label-counts.ts";
+export { listTargetsInMemory, listValuesInMemory } from "./catalogue/label-lists.ts";
 export { LabelTally } from "./catalogue/label-tally.ts";
 export { listMetricsInTurns } from "./catalogue/metric-list.ts";
 export { MetricTally } from "./catalogue/metric-tally.ts";
-export { countOf as countOfPostings } from "./catalogue/postings.ts";
+export { countOf as countOfPostings, itemsOf } from "./catalogue/postings.ts";
 export { type RetiredOutline, RetiredSeries, type RetirementAges } from "./catalogue/retired-series.ts";
 export { selectSeriesInTurns } from "./catalogue/selection.ts";
 export {
@@ -56,7 +57,7 @@ export {
   SeriesRoom,
 } from "./catalogue/series-limits.ts";
 export { SlotSet } from "./catalogue/slot-set.ts";
-export { inTurns, StepBudget, sorted as sortedInTurns } from "./catalogue/turns.ts";
+export { type InTurns, inTurns, StepBudget, sorted as sortedInTurns } from "./catalogue/turns.ts";
 export { ChangeLog, stretchesMax, stretchMs } from "./change-log.ts";
 export { ByteReader } from "./chunk/byte-reader.ts";
 export { Decimals, powerOfTen } from "./chunk/decimals.ts";
@@ -158,6 +159,7 @@ export {
 } from "./read/host-share.ts";
 export { joinRuns } from "./read/join-runs.ts";
 export type { MemoryAccount } from "./read/memory-account.ts";
+export { type MeteredReads, meteredReads, type OpenAccount } from "./read/metered-reads.ts";
 export { type PackedRuns, packRuns, type RunSamples, unpackRuns } from "./read/packed-runs.ts";
 export { type Reduction, reductionKinds, samplesIn, usefulReduction } from "./read/reduction.ts";
 export { RunJoiner } from "./read/run-joiner.ts";

@@ -75,6 +75,10 @@ export interface SeriesSelector {
   readonly checksRange?: boolean | undefined;
   /** Lets {@link QueryShortcuts.targets} include targets without samples in the range, if that is faster. */
   readonly isApproximate?: boolean | undefined;
+  /** Lets {@link QueryShortcuts.targets} list only the targets of the series that {@link Inventory.latest} has. */
+  readonly isForLatest?: boolean | undefined;
+  /** Lets {@link Inventory.metrics} give any entries that together have the label names of the selected series. */
+  readonly isForLabelNames?: boolean | undefined;
   /** Lets `series` and `select` omit the hosts on unreachable servers, instead of failing. The result does not say so. A store may ignore it. */
   readonly skipsUnreachable?: boolean | undefined;
   /** The account for the memory that the store holds while it reads. A store whose reads are bounded may ignore it. */
@@ -511,7 +515,7 @@ export interface QueryShortcuts {
    */
   labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined>;
   /** Counts series by label without listing them. It gives undefined where the store has no index for that. */
-  labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined>;
+  labelCounts(signal?: AbortSignal, memory?: MemoryAccount): Promise<LabelCounts | undefined>;
   /**
    * Returns a lower bound on the first timestamp that any of the hosts has in the range, or infinity if they have none. It gives undefined where `series` with a range finds empty time as cheaply.
    */

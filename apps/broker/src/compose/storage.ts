@@ -5,6 +5,7 @@ import { reportingLosses } from "@mon/query-node";
 import { WatchHub } from "@mon/rpc";
 import { ReportAges } from "@mon/server";
 import type { Fragment } from "@mon/store";
+import type { OpenAccount } from "@mon/store/internal";
 import { LossNode, StoreNode } from "@mon/store-node";
 import { budgetsOf, intakeRules } from "../intake-options.ts";
 import type { Backups } from "./backups.ts";
@@ -36,13 +37,15 @@ interface StorageDeps {
   readonly health: Health;
   readonly backups: Backups;
   readonly intake: () => Intake;
+  /** Opens an account that shares the limit on the memory of queries. */
+  readonly openAccount: OpenAccount;
   readonly isConfigSettled: () => boolean;
   readonly isOverloaded: () => boolean;
 }
 
 export function composeStorage(
   context: Context,
-  { time, health, backups, intake, isConfigSettled, isOverloaded }: StorageDeps,
+  { time, health, backups, intake, openAccount, isConfigSettled, isOverloaded }: StorageDeps,
 ): Storage {
   const { config, inForce, identity, created, migrations, store, cluster, member, clock, logger } = context;
   const { knownClock, clockCheck, clockProblem } = time;
@@ -81,6 +84,7 @@ export function composeStorage(
       stored,
       receivedCopies: (fragments) => collisions.inspectCopies(fragments),
       budget: peerBudget,
+      openAccount,
       isOverloaded,
       knownNow: knownClock.now,
       draining,
@@ -134,6 +138,6 @@ export function composeStorage(
     cluster: cluster?.peers,
   });
   const shared = router && new member.SharedSource({ nodeId: cluster.nodeId, store, router });
-  const source = reportingLosses(replication ?? shared ?? new StoreSource(store), losses.ledger);
+  const source = reportingLosses(replication ?? shared ?? new StoreSource(store, openAccount), losses.ledger);
   return { storeNode, replication, router, source, peerBudget, watchHub, ages, stored };
 }

@@ -6,9 +6,7 @@ import { collect } from "../../../../tools/harness/collect.ts";
 import { RemotePeer } from "../src/copies/remote-peer.ts";
 import { createReplicaService } from "../src/copies/replica-service.ts";
 
-it("gets the values of a label from another broker's index, also if they fill several messages", async () => {
-  const values = Array.from({ length: 5_000 }, (_, i) => `pod-${i}`);
-  const store = { labelValues: async (label: string) => (label === "pod" ? values : []) };
+function peerWith(store: object): RemotePeer {
   const server = {
     answer: async (epoch: number, read: () => Promise<unknown>) => ({
       status: "ok",
@@ -19,7 +17,24 @@ it("gets the values of a label from another broker's index, also if they fill se
   const catalogue = new CatalogueServer({ store, server } as never);
   const service = createReplicaService({ catalogue, gate: { assertMember() {} } } as never);
   const transport = createRouterTransport((router) => void router.service(ReplicaService, service));
-  const peer = new RemotePeer({ client: () => createClient(ReplicaService, transport) } as never, "a");
+  return new RemotePeer({ client: () => createClient(ReplicaService, transport) } as never, "a");
+}
+
+it("gets the label names of another broker without its series", async () => {
+  const metrics = async () => [{ labelNames: ["job", "pod"] }, { labelNames: ["instance", "job"] }];
+  const reply = await peerWith({ metrics }).series({ epoch: 3, selector: { isForLabelNames: true } });
+  const hosts = reply.status === "ok" ? await collect(reply.value) : [];
+  expect(hosts.flatMap(({ series }) => series.map(({ labels }) => labels[0]?.name))).toEqual([
+    undefined,
+    "instance",
+    "job",
+    "pod",
+  ]);
+});
+
+it("gets the values of a label from another broker's index, also if they fill several messages", async () => {
+  const values = Array.from({ length: 5_000 }, (_, i) => `pod-${i}`);
+  const peer = peerWith({ labelValues: async (label: string) => (label === "pod" ? values : []) });
   const valuesOf = async (acceptsValuesOf: string) => {
     const reply = await peer.series({ epoch: 3, selector: {}, acceptsValuesOf });
     const hosts = reply.status === "ok" ? await collect(reply.value) : undefined;

@@ -45,8 +45,8 @@ const hostsPerLookupMin = 16;
 const hostsPerLookupMax = 512;
 /** The target number of samples in one look-up, which bounds memory. */
 const samplesPerLookup = 4_096;
-/** The hosts that a stream lists at a time. */
-const streamedPageSize = 2_000;
+/** The hosts that a stream lists first. Each page costs the store a pass over its index, so the later ones are as large as possible. */
+const firstPageSize = 2_000;
 
 /**
  * The last value of each series that matches, as it was stored, a page of hosts at a time. A page ends at `pageSize`
@@ -105,14 +105,14 @@ export async function* streamLatest(
   const budget = new YieldBudget(control);
   budget.assertNotCancelled();
   const lookup = { compiled, sinceMs, budget, roomLeft: () => Number.POSITIVE_INFINITY };
-  for (let cursor = {}; ; ) {
+  for (let cursor: LatestRequest = { pageSize: firstPageSize }; ; ) {
     const { hostIds, next } =
       request.hostIds === undefined
-        ? await hostsOfPage(store, { ...cursor, pageSize: streamedPageSize, seenSinceMs: sinceMs }, matchers)
+        ? await hostsOfPage(store, { ...cursor, seenSinceMs: sinceMs }, matchers)
         : { hostIds: request.hostIds, next: undefined };
     for await (const { found } of lookUp(store, hostIds, lookup)) yield found;
     if (next === undefined) return;
-    cursor = { after: next };
+    cursor = { after: next, pageSize: pageSizeMax };
   }
 }
 

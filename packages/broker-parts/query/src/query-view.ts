@@ -4,12 +4,14 @@ import type {
   HostShare,
   HostsRequest,
   Inventory,
+  OpenAccount,
   Querier,
   QueryShortcuts,
   RangeSelection,
   SeriesTarget,
   StatsReporter,
 } from "@mon/store/internal";
+import { meteredReads } from "@mon/store/internal";
 
 /** A page of hosts. */
 export interface HostsPage {
@@ -81,24 +83,26 @@ export interface OpenedShare {
 export class StoreSource implements QuerySource {
   readonly #view: QueryView;
 
-  constructor(store: Querier & Inventory & QueryShortcuts & StatsReporter) {
+  /** @param openAccount - limits the memory of the reads that bring no account of their own */
+  constructor(store: Querier & Inventory & QueryShortcuts & StatsReporter, openAccount?: OpenAccount) {
+    const reads = meteredReads(store, openAccount);
     this.#view = {
       get isLatestCostly(): boolean {
         return store.isLatestCostly;
       },
       askChanges: (signal) => store.askChanges(signal),
-      series: (selector) => store.series(selector),
-      select: (selector) => store.select(selector),
-      targets: (selector) => store.targets(selector),
-      // Metric names come from `metrics`, which may judge a range less strictly than `series` does.
+      series: (selector) => reads.series(selector),
+      select: (selector) => reads.select(selector),
+      targets: (selector) => reads.targets(selector),
+      // The metric names of a range come from `metrics`, which may judge it less strictly than `series` does.
       labelValues: async (label, selector) =>
-        label === "__name__" ? undefined : store.labelValues(label, selector),
+        label === "__name__" && selector.range !== undefined ? undefined : reads.labelValues(label, selector),
       nextSampleMs: (selector) => store.nextSampleMs(selector),
       snapshot: (request) => store.snapshot(request),
       latest: (hostIds, matchers, sinceMs) => store.latest(hostIds, matchers, sinceMs),
       hosts: (request) => store.hosts(request),
       metrics: (selector) => store.metrics(selector),
-      labelCounts: (signal) => store.labelCounts(signal),
+      labelCounts: (signal, memory) => store.labelCounts(signal, memory),
       async hostsPage(request) {
         const [hosts, { hosts: total }] = await Promise.all([store.hosts(request), store.stats()]);
         return { hosts, total };

@@ -1,5 +1,12 @@
+import type { MetricEntry } from "@mon/store";
 import { compileMatchers, type HostLatest, type HostSeries, type Series } from "@mon/store";
-import type { Inventory, QueryShortcuts, SeriesTarget, StatsReporter } from "@mon/store/internal";
+import type {
+  Inventory,
+  MeteredReads,
+  QueryShortcuts,
+  SeriesTarget,
+  StatsReporter,
+} from "@mon/store/internal";
 import type {
   CataloguePeer,
   HostPage,
@@ -12,6 +19,8 @@ import type { ReplicaServer } from "./replica-server.ts";
 
 export interface CatalogueServerDeps {
   readonly store: Inventory & QueryShortcuts & StatsReporter;
+  /** Replaces the store for the reads whose memory is limited. */
+  readonly reads?: MeteredReads;
   /** Checks the epoch of each request. */
   readonly server: ReplicaServer;
 }
@@ -30,12 +39,13 @@ export class CatalogueServer implements CataloguePeer {
     acceptsTargets,
     acceptsValuesOf: label,
   }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
-    const { server, store } = this.#deps;
+    const { server, store, reads = store } = this.#deps;
     return server.answer(epoch, async () => {
-      const values = label === undefined ? undefined : await store.labelValues(label, selector);
+      if (selector.isForLabelNames) return labelNamesAsSeries(await store.metrics(selector));
+      const values = label === undefined ? undefined : await reads.labelValues(label, selector);
       if (values !== undefined) return valuesAsSeries(label!, values);
-      const targets = acceptsTargets === true ? await store.targets(selector) : undefined;
-      return targets === undefined ? store.series(selector) : targetsAsSeries(targets);
+      const targets = acceptsTargets === true ? await reads.targets(selector) : undefined;
+      return targets === undefined ? reads.series(selector) : targetsAsSeries(targets);
     });
   }
 
@@ -63,6 +73,14 @@ async function* targetsAsSeries(targets: readonly SeriesTarget[]): AsyncGenerato
   const byHost = Map.groupBy(targets, ({ hostId }) => hostId);
   for (const hostId of [...byHost.keys()].sort())
     yield { hostId, series: byHost.get(hostId)!.map(({ labels }) => ({ name: "", labels, kind: 0 })) };
+}
+
+/** Lists each label name as a series that has only that label, of a host with an empty id. */
+async function* labelNamesAsSeries(metrics: readonly MetricEntry[]): AsyncGenerator<HostSeries> {
+  if (metrics.length === 0) return;
+  const names = [...new Set(metrics.flatMap(({ labelNames }) => labelNames))].sort();
+  const labels = [[], ...names.map((name) => [{ name, value: name }])];
+  yield { hostId: "", series: labels.map((own) => ({ name: "", labels: own, kind: 0 })) };
 }
 
 /** Lists the values of a label as series. They are sorted, so that the reader recognises the equal lists of other members. */

@@ -31,6 +31,8 @@ import type { Readiness, RingView } from "./ring-view.ts";
 
 export interface ReplicaServerDeps {
   readonly store: ReplicaStore;
+  /** Replaces the store for scans, whose memory is limited. */
+  readonly reads?: Pick<ReplicaStore, "select">;
   readonly book: RingView;
   readonly clock: Clock;
   /** Is told of every write. */
@@ -67,6 +69,7 @@ const yieldMsMax = 10_000;
  */
 export class ReplicaServer implements Peer, ReadPeer {
   readonly #store: ReplicaStore;
+  readonly #reads: Pick<ReplicaStore, "select">;
   readonly #book: RingView;
   readonly #clock: Clock;
   readonly #foreign: ForeignPartitions | undefined;
@@ -81,6 +84,7 @@ export class ReplicaServer implements Peer, ReadPeer {
 
   constructor(deps: ReplicaServerDeps, options: ReplicaServerOptions = {}) {
     this.#store = deps.store;
+    this.#reads = deps.reads ?? deps.store;
     this.#book = deps.book;
     this.#clock = deps.clock;
     this.#foreign = deps.foreign;
@@ -134,7 +138,6 @@ export class ReplicaServer implements Peer, ReadPeer {
 
   async *scan(request: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns>> {
     const { epoch, selector } = request;
-    const store = this.#store;
     this.#priority.noteRead();
     // A local reader's requests to the other members are sent during this turn, and so do not wait for its own first batch.
     await this.#nextQueryTurn(selector.signal);
@@ -144,7 +147,7 @@ export class ReplicaServer implements Peer, ReadPeer {
       return;
     }
     // The digest of a block needs each series whole.
-    const selected = store.select({ ...selector, splitsHosts: true, openSeriesMax: undefined });
+    const selected = this.#reads.select({ ...selector, splitsHosts: true, openSeriesMax: undefined });
     for await (const batch of scanBatches(selected, request, this.#book.topology.inForce)) {
       // Under a newer epoch, copies may have been handed over and removed before they were read.
       if (this.#book.epoch !== epoch) {

@@ -82,8 +82,9 @@ async function addRecentValues(
   const selector = { hostIds: [...byHost.keys()], range, withFlags: true, splitsHosts: true };
   const openKeys = new Map<Wanted, Set<string>>();
   for (const matchers of selectors) {
-    for await (const { hostId, runs } of reads.select({ ...selector, matchers })) {
-      for (const { flags, ...run } of runs) {
+    for await (const hosts of reads.select({ ...selector, matchers })) {
+      const all = hosts.flatMap(({ hostId, runs }) => runs.map((run) => ({ hostId, ...run })));
+      for (const { hostId, flags, ...run } of all) {
         const one = byHost.get(hostId)!;
         if (!openKeys.has(one)) openKeys.set(one, new Set(one.series.map(seriesKey)));
         if (openKeys.get(one)!.delete(seriesKey(run.series)))

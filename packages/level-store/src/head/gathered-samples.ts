@@ -1,5 +1,4 @@
 /** The journal stores samples report by report. These functions copy them out series by series. */
-import type { Slabs } from "@mon/store/internal";
 import { ascendingEnd, compareBits } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { Samples } from "../segments/page.ts";
@@ -9,7 +8,7 @@ import type { HeadSelection, Row } from "./entries.ts";
 export interface GatheredSamples {
   readonly starts: readonly number[];
   readonly ends: number[];
-  /** The values, followed by their timestamps, which begin at `timestampsAt`. */
+  /** The values, followed by their timestamps. Each of these is `timestampsAt` after its value. */
   readonly memory: SampleMemory;
   readonly timestampsAt: number;
   readonly flags: Uint32Array | undefined;
@@ -17,12 +16,35 @@ export interface GatheredSamples {
 
 /** Two views of one buffer. Values are copied as words, because a number may lose the payload of a NaN. */
 export interface SampleMemory {
-  readonly numbers: Float64Array;
+  readonly numbers: Float64Array<ArrayBuffer>;
   readonly words: Int32Array;
 }
 
-export function sampleMemoryOf(numbers: Float64Array): SampleMemory {
-  return { numbers, words: new Int32Array(numbers.buffer, numbers.byteOffset, 2 * numbers.length) };
+export function createSampleMemory(length: number): SampleMemory {
+  const numbers = new Float64Array(length);
+  return { numbers, words: new Int32Array(numbers.buffer) };
+}
+
+/** The length of the memory that small hosts share, in numbers. */
+export const slabLengthMax = 16_000;
+
+/** Cuts the memory of small hosts from larger arrays. Allocating arrays for each would cost more than gathering its samples. */
+export class SampleSlabs {
+  memory: SampleMemory = createSampleMemory(0);
+  #used = 0;
+
+  /** @returns the index in {@link memory} from which `length` numbers are free */
+  reserve(length: number): number {
+    const capacity = this.memory.numbers.length;
+    if (this.#used + length > capacity) {
+      this.memory = createSampleMemory(
+        Math.max(length, Math.min(4 * Math.max(capacity, length), slabLengthMax)),
+      );
+      this.#used = 0;
+    }
+    this.#used += length;
+    return this.#used - length;
+  }
 }
 
 /** Returns views of the samples of one series. @param known - is returned as its timestamps, if it equals them */
@@ -67,23 +89,24 @@ export function gatherSamples(
   allFlags: ReadonlyMap<number, number>,
   selection: HeadSelection,
   scratch: SampleMemory | undefined,
-  slabs: Slabs,
+  slabs: SampleSlabs,
 ): GatheredSamples {
   const starts = countIn(rows, selection);
   let total = 0;
-  for (let i = 0; i < starts.length; i++) {
-    const count = starts[i]!;
-    starts[i] = total;
-    total += count;
-  }
-  const ends = starts.slice();
-  const memory =
-    scratch !== undefined && scratch.numbers.length >= 2 * total
-      ? scratch
-      : sampleMemoryOf(slabs.allocate(2 * total));
-  const { numbers, words } = memory;
+  for (let i = 0; i < starts.length; i++) total += starts[i]!;
   const hasFlags =
     allFlags.size > 0 && selection.lists.some(({ places }) => places.some((place) => allFlags.has(place)));
+  let memory = scratch !== undefined && scratch.numbers.length >= 2 * total ? scratch : undefined;
+  // Flags have the same indexes as values, so these must start at 0.
+  if (hasFlags) memory ??= createSampleMemory(2 * total);
+  for (let i = 0, start = memory === undefined ? slabs.reserve(2 * total) : 0; i < starts.length; i++) {
+    const count = starts[i]!;
+    starts[i] = start;
+    start += count;
+  }
+  memory ??= slabs.memory;
+  const ends = starts.slice();
+  const { numbers, words } = memory;
   const ownFlags = hasFlags ? allFlags : undefined;
   const flags = hasFlags ? new Uint32Array(total) : undefined;
   const gathered = { starts, ends, memory, timestampsAt: total, flags };

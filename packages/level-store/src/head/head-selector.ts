@@ -1,28 +1,26 @@
 import type { Label, Series } from "@mon/store";
-import { Slabs } from "@mon/store/internal";
 import { workPerTurn } from "../query/pace.ts";
 import type { PartFilter } from "../query/part-filter.ts";
 import { NumberTable } from "../segments/number-table.ts";
-import { haveSameTarget, targetOf } from "../segments/series-parts.ts";
+import { haveSameTarget } from "../segments/series-parts.ts";
 import type { ShapeNumbers } from "../segments/shape-numbers.ts";
 import type { TargetTable } from "../segments/target-table.ts";
 import type { HeadHosts, HeadSeries, SelectedList } from "./entries.ts";
+import { SampleSlabs } from "./gathered-samples.ts";
 import { type GenerationIndex, none } from "./generation-index.ts";
 import { SelectedHost } from "./selected-host.ts";
 
 /** The numbers that a search or a flush gives to shapes and targets. */
-export interface SeriesNumbers<Targets = AnyTargets> {
+export interface SeriesNumbers {
   readonly shapes: ShapeNumbers;
-  readonly targets: Targets;
+  readonly targets: TargetTable;
 }
 
-type AnyTargets = Pick<TargetTable, "numberOf">;
-
 /** What a search wants of the head. */
-export interface HeadRequest<Targets = TargetTable> {
+export interface HeadRequest {
   readonly filter: PartFilter;
   /** Numbers the shapes and the targets that are found. */
-  readonly numbers: SeriesNumbers<Targets>;
+  readonly numbers: SeriesNumbers;
   /** Called before memory is allocated for what is found. */
   readonly hold?: ((bytes: number) => void) | undefined;
   /** These two select what may be left out. */
@@ -45,13 +43,13 @@ const workPerStep = 1_024;
 export class HeadSelector implements HeadHosts<SelectedHost> {
   readonly #index: GenerationIndex;
   readonly #entries: number;
-  readonly #request: HeadRequest<AnyTargets>;
+  readonly #request: HeadRequest;
   readonly #names: Uint8Array | undefined;
   readonly #picks: NumberTable;
   readonly #selections: NumberTable;
   /** For each list that hosts share, its wanted places, each followed by the number of its shape. */
   readonly #shared = new Map<number, number[]>();
-  readonly #slabs = new Slabs();
+  readonly #slabs = new SampleSlabs();
   /** The current target: its host, the labels of one of its series, whether it is wanted, and its number once it has one. */
   #hostId = "";
   #labels: readonly Label[] | undefined;
@@ -63,7 +61,7 @@ export class HeadSelector implements HeadHosts<SelectedHost> {
    * @param entries - only the entries below this count are read
    * @param names - has a 1 at the number of each wanted metric name; by default all are wanted
    */
-  constructor(index: GenerationIndex, entries: number, request: HeadRequest<AnyTargets>, names?: Uint8Array) {
+  constructor(index: GenerationIndex, entries: number, request: HeadRequest, names?: Uint8Array) {
     this.#index = index;
     this.#entries = entries;
     this.#request = request;
@@ -258,7 +256,7 @@ export class HeadSelector implements HeadHosts<SelectedHost> {
 
   #targetNumber(): number {
     if (this.#target === none) {
-      this.#target = this.#request.numbers.targets.numberOf(targetOf(this.#hostId, this.#labels!));
+      this.#target = this.#request.numbers.targets.numberOf(this.#hostId, this.#labels!);
       this.#work += work.selected;
     }
     return this.#target;

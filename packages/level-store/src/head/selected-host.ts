@@ -1,5 +1,4 @@
 import { blockMs, blockStart, type Kind, type TimeRange } from "@mon/store";
-import type { Slabs } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { blockEnd } from "../host-blocks.ts";
 import type { Samples } from "../segments/page.ts";
@@ -9,6 +8,7 @@ import {
   type GatheredSamples,
   gatherSamples,
   type SampleMemory,
+  type SampleSlabs,
   samplesAt,
 } from "./gathered-samples.ts";
 import { type GenerationIndex, none } from "./generation-index.ts";
@@ -20,7 +20,7 @@ export class SelectedHost implements HostInHead {
   readonly #selection: HeadSelection;
   readonly #index: GenerationIndex;
   readonly #entries: number;
-  readonly #slabs: Slabs;
+  readonly #slabs: SampleSlabs;
   /** A reader asks for the kinds and the samples of the same range, one right after the other. The second call takes these. */
   #rows: readonly Row[] | undefined;
   #rangeOfRows: TimeRange | undefined;
@@ -31,7 +31,7 @@ export class SelectedHost implements HostInHead {
     selection: HeadSelection,
     index: GenerationIndex,
     entries: number,
-    slabs: Slabs,
+    slabs: SampleSlabs,
   ) {
     this.hostId = hostId;
     this.series = selection.series;

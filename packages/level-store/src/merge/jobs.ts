@@ -6,12 +6,11 @@ import { mergeColumns } from "@mon/store/internal";
 import { type JoinedRecords, recordsOf } from "../chunks/joined-records.ts";
 import { storedChunk } from "../chunks/stored-chunk.ts";
 import { type ClosedGeneration, hostsOfGeneration } from "../head/closed-generation.ts";
-import { samplesAt } from "../head/gathered-samples.ts";
+import { samplesAt, slabLengthMax } from "../head/gathered-samples.ts";
 import { free } from "../memory.ts";
 import type { SegmentInfo } from "../segments/format.ts";
 import type { Samples } from "../segments/page.ts";
 import { SegmentBuilder, type SegmentOutput } from "../segments/segment-builder.ts";
-import { targetOf } from "../segments/series-parts.ts";
 import { type MergeJob, mergeSegments } from "./merge-segments.ts";
 
 /** Writes the chunks of LevelDB to segments. The records are in the order of their keys. */
@@ -63,8 +62,7 @@ function flush({ output, generation }: FlushJob): JobResult {
         builder.add(shape, target, kinds?.[i] ?? kind, samples);
       }
       // The samples of one large host take tens of megabytes. Small hosts share their memory.
-      const { buffer, byteLength } = gathered.memory.numbers;
-      if (byteLength === buffer.byteLength) free(buffer as ArrayBuffer);
+      if (gathered.memory.numbers.length > slabLengthMax) free(gathered.memory.numbers.buffer);
     }
   }
   return { segments: builder.write(), damaged: [] };
@@ -79,7 +77,7 @@ function convert({ output, records }: ConvertJob): JobResult {
     for (const columns of parts.values()) {
       const column = columns.length === 1 ? columns[0]! : mergeColumns(columns).column;
       const { series } = column;
-      const target = builder.targets.numberOf(targetOf(partition!.hostId, series.labels));
+      const target = builder.targets.numberOf(partition!.hostId, series.labels);
       builder.add(builder.shapes.numberOf(series), target, series.kind, column);
     }
     parts.clear();

@@ -15,7 +15,8 @@ import { areEqual, type SegmentOutput, segmentName } from "../segments/segment-b
 import { createCaches, extentIn, type FileBlocks, SegmentFile } from "../segments/segment-file.ts";
 import { type Directory, type Group, readTimes } from "../segments/segment-index.ts";
 import { SegmentWriter } from "../segments/segment-writer.ts";
-import { nameOfKey, PartNumbers, type SeriesPart, StoredPart } from "../segments/series-parts.ts";
+import { nameOfKey, type SeriesPart, StoredPart } from "../segments/series-parts.ts";
+import { TargetTable } from "../segments/target-table.ts";
 import { deletedRanges, Tombstone } from "../segments/tombstone.ts";
 import { type Hidden, visibleHours } from "../segments/visibility.ts";
 
@@ -61,11 +62,11 @@ async function merge(
   { output, level, cancelled }: MergeJob,
   inputs: readonly Input[],
 ): Promise<SegmentInfo[]> {
-  const numbers = new PartNumbers();
+  const numbers = new TargetTable();
   for (const input of inputs) await input.open(numbers);
   const ranks = numbers.ranks();
   const targetKeys = new Array<string>(ranks.length);
-  for (const [number, { key }] of numbers.parts.entries()) targetKeys[ranks[number]!] = key;
+  for (let number = 0; number < ranks.length; number++) targetKeys[ranks[number]!] = numbers.keyAt(number);
   for (const input of inputs) input.renumber(ranks);
   const { startHour, hours } = inputs[0]!.info;
   const name = segmentName(output.job, startHour);
@@ -112,9 +113,11 @@ class Input {
   readonly #expiry: Expiry | undefined;
   readonly #skipsDamage: boolean;
   #directory!: Directory;
-  /** Both are indexed by the input's target. A target whose samples are all hidden has the number −1 and no times. */
+  /** By the input's target. A target whose samples are all hidden has the number −1. */
   #numbers = new Int32Array(0);
-  readonly #times: (readonly (BlockTimes | undefined)[] | undefined)[] = [];
+  #timeBlocks!: FileBlocks;
+  /** The decoded time sets of some hosts, by their index. */
+  readonly #times = new Map<number, readonly (BlockTimes | undefined)[]>();
   #nextGroup = 0;
   #group!: Group<string[]>;
   #fileBlocks!: FileBlocks;
@@ -134,22 +137,34 @@ class Input {
     this.#skipsDamage = skipsDamage;
   }
 
-  async open(numbers: PartNumbers): Promise<void> {
+  async open(numbers: TargetTable): Promise<void> {
     const directory = await this.#file.directory();
     this.#directory = directory;
     this.#numbers = new Int32Array(directory.targets.length).fill(-1);
-    const fileBlocks = await this.#file.readSpans(directory.times.fileBlocks);
+    this.#timeBlocks = await this.#file.readSpans(directory.times.fileBlocks);
     for (const host of directory.hosts.values()) {
-      const hours = visibleHours(host, this.#hidden);
-      if (hours === 0) continue;
-      const encoded = this.#checked(extentIn(fileBlocks, directory.times, host.index));
-      if (encoded === undefined) continue;
-      const times = readTimes(host, encoded, hours);
-      for (let target = host.firstTarget; target < host.endTarget; target++) {
-        this.#times[target] = times;
-        this.#numbers[target] = numbers.numberOf(directory.targets.at(target));
-      }
+      if (visibleHours(host, this.#hidden) === 0) continue;
+      if (this.#checked(extentIn(this.#timeBlocks, directory.times, host.index)) === undefined) continue;
+      for (let target = host.firstTarget; target < host.endTarget; target++)
+        this.#numbers[target] = directory.targets.numberIn(numbers, target);
     }
+  }
+
+  #timesOf(target: number): readonly (BlockTimes | undefined)[] {
+    const { hosts, times: layout } = this.#directory;
+    const index = hosts.indexOfTarget(target);
+    const known = this.#times.get(index);
+    if (known !== undefined) return known;
+    const host = hosts.ofTarget(target)!;
+    const times = readTimes(
+      host,
+      extentIn(this.#timeBlocks, layout, index)!,
+      visibleHours(host, this.#hidden),
+    );
+    // The series of a host with several targets follow each other, wherever that host is.
+    if (this.#numbers[target]! < cachedTargetsMax || host.endTarget - host.firstTarget > 1)
+      this.#times.set(index, times);
+    return times;
   }
 
   renumber(ranks: Int32Array): void {
@@ -182,7 +197,7 @@ class Input {
     const extent = this.#extent++;
     const encoded = this.#checked(extentIn(this.#fileBlocks, layout, extent));
     const known = pages.length;
-    if (encoded !== undefined) readPages(encoded, kinds[extent]!, this.#times[targets[extent]!]!, pages);
+    if (encoded !== undefined) readPages(encoded, kinds[extent]!, this.#timesOf(targets[extent]!), pages);
     if (this.#tombstones.length > 0 || this.#expiry !== undefined) {
       const ranges = deletedRanges(
         this.#tombstones,

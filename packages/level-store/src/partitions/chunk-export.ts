@@ -41,11 +41,14 @@ async function* chunksOfHead({ head }: View, selector: SampleSelector): AsyncGen
   const search = new Search(selector);
   await search.addHead(head);
   let noFlags = new Uint32Array(0);
-  for await (const { runs } of readFound(search, [], selector)) {
-    const columns = runs.map(({ series, timestampsMs, values, flags }) => {
-      if (noFlags.length !== values.length) noFlags = new Uint32Array(values.length);
-      return { series, timestampsMs, values, flags: flags ?? noFlags };
-    });
+  for await (const results of readFound(search, [], selector)) {
+    // The selector has one host, which is never yielded together with another.
+    const columns = results
+      .flatMap(({ runs }) => runs)
+      .map(({ series, timestampsMs, values, flags }) => {
+        if (noFlags.length !== values.length) noFlags = new Uint32Array(values.length);
+        return { series, timestampsMs, values, flags: flags ?? noFlags };
+      });
     for (const some of splitForChunks(columns)) yield encodeChunk(some).joined;
   }
 }

@@ -16,7 +16,8 @@ export interface FoundHost {
   readonly extentCount: number;
   /** Its series in each generation of the head. */
   readonly heads: readonly HostInHead[];
-  places: HostPlaces | undefined;
+  /** The objects of its extents, once they are made, if they are few. */
+  extents: readonly FoundExtent[] | undefined;
 }
 
 /** The columns of a target. `lastHead` is the last row of `#heads` that belongs to it, plus 1. */
@@ -28,6 +29,8 @@ const ofHead = { part: 0, id: 1, previous: 2 } as const;
 /** The approximate memory of a decoded target without its text, and of a target while the hosts are sorted. */
 const decodedBytes = 150;
 const sortedBytes = 16;
+/** More extents of a host are made again when they are decoded, so that a batch does not keep them all. */
+const keptExtentsMax = 8;
 const instanceLabel = quoted("instance");
 
 /** What a search has found so far, in the segments and in the head. It has no object for a host, a target or a series. */
@@ -130,17 +133,18 @@ export class Findings implements SeriesNumbers {
     const sorted = this.numbers().sort((a, b) => compareHostIds(keys, a, b));
     for (let first = 0, end = 1; first < sorted.length; first = end++) {
       while (end < sorted.length && compareHostIds(keys, sorted[first]!, sorted[end]!) === 0) end++;
-      yield this.#hostOf(sorted.slice(first, end));
+      yield this.#hostOf(end === first + 1 ? [sorted[first]!] : sorted.slice(first, end));
     }
   }
 
-  /** Returns new objects for the extents of a host. */
-  extentsOf(host: FoundHost): FoundExtent[] {
+  /** Returns the extents of a host. Those in one segment share their place. */
+  extentsOf(host: FoundHost): readonly FoundExtent[] {
+    if (host.extents !== undefined) return host.extents;
     const extents = new Array<FoundExtent>(host.extentCount);
-    if (extents.length === 0) return extents;
-    host.places ??= new Map();
-    for (let i = 0, first = 0; i < host.targets.length; first += this.extents.countOf(host.targets[i++]!))
-      this.extents.copy(host.targets[i]!, host.places, extents, first);
+    const places: HostPlaces | undefined = host.targets.length > 1 ? new Map() : undefined;
+    for (let i = 0, first = 0; first < extents.length; first += this.extents.countOf(host.targets[i++]!))
+      this.extents.copy(host.targets[i]!, places, extents, first);
+    if (extents.length <= keptExtentsMax) host.extents = extents;
     return extents;
   }
 
@@ -159,7 +163,7 @@ export class Findings implements SeriesNumbers {
     }
     // Older generations come first, so that the samples of a series are mostly in order.
     if (heads.length > 1) heads.reverse();
-    return { hostId: this.targets.at(targets[0]!).name, targets, extentCount, heads, places: undefined };
+    return { hostId: this.targets.at(targets[0]!).name, targets, extentCount, heads, extents: undefined };
   }
 
   #stateOf(target: number): number {
@@ -175,5 +179,5 @@ export class Findings implements SeriesNumbers {
 const noHeads: HostInHead[] = [];
 
 export function emptyHost(hostId: string): FoundHost {
-  return { hostId, targets: [], extentCount: 0, heads: noHeads, places: undefined };
+  return { hostId, targets: [], extentCount: 0, heads: noHeads, extents: undefined };
 }

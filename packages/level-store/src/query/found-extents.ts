@@ -46,7 +46,7 @@ interface IndexEntry extends Pick<FoundExtent, "shape" | "target" | "deleted"> {
   readonly index: number;
 }
 
-/** The places of one host by their numbers. All extents of the host share these objects. */
+/** The places of a host with several targets, by their numbers. */
 export type HostPlaces = Map<number, HostInSegment>;
 
 /** The columns of a row. `previous` is the row of the target's preceding extent. */
@@ -176,7 +176,7 @@ export class FoundExtents {
   }
 
   /** Puts new objects for the extents of a target into a list from an index on, in the order in which they were added. */
-  copy(target: number, places: HostPlaces, extents: FoundExtent[], first: number): void {
+  copy(target: number, places: HostPlaces | undefined, extents: FoundExtent[], first: number): void {
     const count = this.countOf(target);
     if (count === 0) return;
     let place: HostInSegment | undefined;
@@ -187,7 +187,7 @@ export class FoundExtents {
       const fileBlockId = chunk[at + column.fileBlockId]!;
       if (chunk[at + column.place] !== placeNumber) {
         placeNumber = chunk[at + column.place]!;
-        place = places.get(placeNumber) ?? this.#placeAt(placeNumber, places);
+        place = places?.get(placeNumber) ?? this.#placeAt(placeNumber, places);
       }
       extents[i] = {
         fileBlock: this.#fileBlocks[fileBlockId]!,
@@ -206,7 +206,7 @@ export class FoundExtents {
     }
   }
 
-  #placeAt(number: number, known: HostPlaces): HostInSegment {
+  #placeAt(number: number, known: HostPlaces | undefined): HostInSegment {
     const places = this.#places;
     const segment = this.#segments[places.get(number, ofPlace.segment)]!;
     const windowMs = segment.info.startHour * blockMs;
@@ -226,7 +226,7 @@ export class FoundExtents {
       range: this.#range,
       hours: places.get(number, ofPlace.hours),
     };
-    known.set(number, place);
+    known?.set(number, place);
     return place;
   }
 

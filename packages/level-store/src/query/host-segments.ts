@@ -31,14 +31,14 @@ export class HostSegments {
   private constructor(search: Search, hostId: string, wants: (series: Series) => boolean) {
     this.missing = search.missing;
     this.#host = search.hosts().next().value ?? emptyHost(hostId);
-    this.#series = search
-      .seriesOf(this.#host)
+    const all = search.seriesOf(this.#host);
+    this.#series = all
       .map((found) => ({ found, series: seriesOf(found.shape, found.target, found.kind) }))
       .filter(({ series }) => wants(series))
       .map(({ found, series }) => ({ found, key: seriesKey(series) }))
       .sort((a, b) => (a.key < b.key ? -1 : 1))
       .map(({ found }) => found);
-    this.#places = new Set(search.extentsOf(this.#host).map(({ place }) => place));
+    this.#places = new Set(all.flatMap(({ extents }) => extents.map(({ place }) => place)));
     const starts = [...this.#places].flatMap(({ host, hours }) => blockStartsOf(host, hours));
     this.blockStartsMs = [...new Set(starts)].sort((a, b) => a - b);
   }

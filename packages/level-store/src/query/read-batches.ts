@@ -26,10 +26,11 @@ interface BatchPart extends Omit<WantedHost, "extents"> {
 
 /** A batch ends when it has reached one of these sizes. */
 export const batchMax: Readonly<Record<"bytes" | "extents" | "hosts", number>> = {
-  hosts: 1_024,
+  hosts: 512,
   bytes: 4 * 1024 * 1024,
   extents: 32_768,
 };
+const headHostsMax = 64;
 /** Each batch opens all its files. A batch with many of them may therefore have this much for each, up to a share of the file block cache. */
 const longRangeMax = { bytesPerSegment: 256 * 1024, cacheShare: 1 / 4 } as const;
 
@@ -43,16 +44,17 @@ export class ReadBatch {
   #extents = 0;
 
   get isFull(): boolean {
-    return (
-      this.#bytes >= this.#bytesMax ||
-      this.#extents >= batchMax.extents ||
-      this.parts.length >= batchMax.hosts
-    );
+    return this.#bytes >= this.#bytesMax || this.#extents >= batchMax.extents || !this.#hasRoomForHost;
+  }
+
+  /** The objects of a batch's hosts should die young. Without a file to read, a larger batch gains nothing. */
+  get #hasRoomForHost(): boolean {
+    return this.parts.length < (this.spans.size === 0 ? headHostsMax : batchMax.hosts);
   }
 
   hasRoomFor(extents: readonly FoundExtent[]): boolean {
     return (
-      this.parts.length < batchMax.hosts &&
+      this.#hasRoomForHost &&
       this.#extents + extents.length < batchMax.extents &&
       this.#bytes + bytesOf(extents) < this.#bytesMax
     );

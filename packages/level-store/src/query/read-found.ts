@@ -16,68 +16,100 @@ const extentBytes = 250;
 /** A series that may be split is decoded in ranges of about this length. Each range needs its own disk reads for each host. */
 const rangeMsMax = 32 * 24 * blockMs;
 
-/** Decodes what a search of `segments` has found, as a selector asks. Unreadable data is named in `search.missing`, not in the results. */
+interface Missing {
+  readonly all: Set<string>;
+  readonly upTo: (count: number) => readonly string[];
+}
+
+/**
+ * Decodes what a search of `segments` has found, as a selector asks, and yields the results of small hosts together. Unreadable data is
+ * named in `search.missing`.
+ *
+ * @param missingUpTo - returns the `missing` of a result, from the size that `search.missing` had when its host was decoded
+ */
 export function readFound(
   search: Search,
   segments: readonly Segment[],
   selector: SampleSelector,
-): AsyncGenerator<HostRuns> {
+  missingUpTo: Missing["upTo"] = () => [],
+): AsyncGenerator<readonly HostRuns[]> {
+  const missing = { all: search.missing, upTo: missingUpTo };
   const { range, openSeriesMax } = selector;
   const hosts = wantedHosts(search, selector);
   const ranges = openSeriesMax === undefined ? [range] : splitRange(range, segments);
-  if (ranges.length === 1) return readHosts(hosts, search.missing, selector);
-  return readByTime(hosts, ranges, search.missing, selector);
+  if (ranges.length === 1) return readHosts(hosts, missing, selector);
+  return readByTime(hosts, ranges, missing, selector);
 }
 
 async function* readByTime(
   hosts: Iterable<WantedHost>,
   ranges: readonly TimeRange[],
-  missing: Set<string>,
+  missing: Missing,
   selector: SampleSelector,
-): AsyncGenerator<HostRuns> {
+): AsyncGenerator<readonly HostRuns[]> {
   for (const { host, series } of hosts) {
-    yield* selectByTime(
+    const results = selectByTime(
       { hostId: host.hostId, series: series() },
       selector.openSeriesMax!,
       async function* (some) {
         for (const range of ranges)
-          yield* readHosts([{ host, series: () => some.series }], missing, { ...selector, range });
+          for await (const read of readHosts([{ host, series: () => some.series }], missing, {
+            ...selector,
+            range,
+          }))
+            yield* read;
       },
     );
+    for await (const result of results) yield [result];
     await nextQueryTurn(selector.signal);
   }
 }
 
 async function* readHosts(
   hosts: Iterable<WantedHost>,
-  missing: Set<string>,
+  missing: Missing,
   { range, withFlags, splitsHosts, subset, memory, reduction, signal }: SampleSelector,
-): AsyncGenerator<HostRuns> {
-  const reader = new SeriesReader(range, missing, signal, {
+): AsyncGenerator<readonly HostRuns[]> {
+  const reader = new SeriesReader(range, missing.all, signal, {
     memory,
     reduction: withFlags ? undefined : reduction,
   });
   let runs: SeriesRun[] = [];
   let size = 0;
   let conflicts = 0;
-  for await (const part of reader.read(hosts)) {
-    for (const { series, timestampsMs, values, flags, skipped, conflicts: own } of part.series) {
-      if (skipped !== undefined) runs.push({ series, timestampsMs, values, skipped });
-      else runs.push(withFlags ? { series, timestampsMs, values, flags } : { series, timestampsMs, values });
-      size += resultSize.perSeries + values.length;
-      if (withFlags) conflicts += own;
+  const releaseOf = (yielded: readonly SeriesRun[]) => (): void => {
+    if (runs === yielded) reader.reuseMemory();
+  };
+  for await (const parts of reader.readTogether(hosts)) {
+    const results: HostRuns[] = [];
+    for (let i = 0; i < parts.length; i++) {
+      const part = parts[i]!;
+      for (const { series, timestampsMs, values, flags, skipped, conflicts: own } of part.series) {
+        if (skipped !== undefined) runs.push({ series, timestampsMs, values, skipped });
+        else
+          runs.push(withFlags ? { series, timestampsMs, values, flags } : { series, timestampsMs, values });
+        size += resultSize.perSeries + values.length;
+        if (withFlags) conflicts += own;
+      }
+      if (!part.isLast && !(splitsHosts && size >= resultSize.samples)) continue;
+      // The memory of the reader can be reused only after the last part that it has decoded.
+      const release = i === parts.length - 1 ? releaseOf(runs) : undefined;
+      results.push({
+        hostId: part.hostId,
+        runs,
+        missing: missing.upTo(part.missingCount),
+        conflicts,
+        release,
+      });
+      if (release !== undefined) break;
+      runs = [];
+      size = 0;
+      conflicts = 0;
     }
     // The reader does not count the work for the series that a subset leaves out.
     if (subset !== undefined) await nextQueryTurn(signal);
-    if (!part.isLast && !(splitsHosts && size >= resultSize.samples)) continue;
-    const yielded = runs;
-    const release = (): void => {
-      if (runs === yielded) reader.reuseMemory();
-    };
-    yield { hostId: part.hostId, runs, missing: [], conflicts, release };
-    runs = [];
-    size = 0;
-    conflicts = 0;
+    if (results.length > 0) yield results;
+    if (results.at(-1)?.release !== undefined) [runs, size, conflicts] = [[], 0, 0];
   }
 }
 

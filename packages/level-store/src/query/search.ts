@@ -80,8 +80,8 @@ export class Search {
     return this.#found.decodeTargets(this.#found.withSharedInstance());
   }
 
-  /** Returns new objects for the extents of a host. */
-  extentsOf(host: FoundHost): FoundExtent[] {
+  /** Another call, or {@link seriesOf}, may return other objects for the same extents and places. */
+  extentsOf(host: FoundHost): readonly FoundExtent[] {
     return this.#found.extentsOf(host);
   }
 

@@ -117,28 +117,34 @@ async function withoutDeleted(
 
 /** Reads the series of a selector from the segments and the head. `selectWithChunks` adds what LevelDB has. */
 export async function* selectSeries(deps: SelectDeps, selector: SampleSelector): AsyncGenerator<HostRuns> {
+  for await (const results of selectTogether(deps, selector)) for (const result of results) yield result;
+}
+
+/** Like {@link selectSeries}, but yields the results of small hosts together. */
+export async function* selectTogether(
+  deps: SelectDeps,
+  selector: SampleSelector,
+): AsyncGenerator<readonly HostRuns[]> {
   using view = pinView(deps, selector.range);
   using held = new HeldMemory(selector.memory);
   const search = await searchIn(view, selector, held);
   const { startMs, endMs } = selector.range;
   const losses = deps.losses.filter((loss) => touches(loss, startMs, endMs)).map(describeLoss);
   let named = 0;
-  const takeMissing = (): string[] => {
-    const damage = named === search.missing.size ? [] : [...search.missing].slice(named);
+  const takeMissing = (count: number): string[] => {
+    const damage = named >= count ? [] : [...search.missing].slice(named, count);
     named += damage.length;
     for (const reason of damage) deps.noteUnreadable(reason);
     return losses.length === 0 ? damage : [...losses.splice(0), ...damage];
   };
   let isFirst = true;
-  for await (const result of readFound(search, view.segments, selector)) {
-    const { hostId, runs, continues, conflicts, release } = result;
-    const host = { hostId, runs, continues, conflicts, release, missing: takeMissing() };
-    yield isFirst ? withTargets(host, search) : host;
+  for await (const results of readFound(search, view.segments, selector, takeMissing)) {
+    yield isFirst ? results.with(0, withTargets(results[0]!, search)) : results;
     isFirst = false;
   }
   // A loss may be the reason why nothing was found. Only a host's result has `missing`, so an empty one is yielded.
-  const missing = takeMissing();
-  if (missing.length > 0) yield { hostId: selector.hostIds?.[0] ?? "", runs: [], missing };
+  const missing = takeMissing(search.missing.size);
+  if (missing.length > 0) yield [{ hostId: selector.hostIds?.[0] ?? "", runs: [], missing }];
 }
 
 /** A reader needs at most one of the two lists, so each is made when it is requested. */

@@ -34,6 +34,8 @@ export interface ReadPart {
   readonly hostId: string;
   readonly series: readonly ReadSeries[];
   readonly isLast: boolean;
+  /** The number of descriptions of unreadable data up to the end of this part. */
+  readonly missingCount: number;
 }
 
 /** The samples that are decoded between two turns of the event loop: about a millisecond. */
@@ -42,6 +44,9 @@ const samplesPerTurn = 150_000;
 const samplesPerLoadingTurn = 50_000;
 /** The fixed cost of a series, in samples. */
 const samplesPerSeries = 200;
+
+/** Hosts are yielded together until they have this many samples. Each series counts as `perSeries` more. */
+const together = { samples: 8_192, perSeries: 64 } as const;
 
 /** Reads and decodes the series that a search has found. */
 export class SeriesReader {
@@ -85,9 +90,17 @@ export class SeriesReader {
 
   /** Yields the series that have samples in the range, in the order given. */
   async *read(hosts: Iterable<WantedHost>): AsyncGenerator<ReadPart> {
+    for await (const parts of this.readTogether(hosts)) for (const part of parts) yield part;
+  }
+
+  /** Like {@link read}, but yields small hosts together. A step of an asynchronous generator costs as much as decoding one of them. */
+  async *readTogether(hosts: Iterable<WantedHost>): AsyncGenerator<readonly ReadPart[]> {
     let open: OpenHost | undefined;
     for await (const { batch, fileBlocks, uncached } of this.#loaded(batchesOf(hosts, this.#range))) {
-      for (const { host, series, isLast } of batch.parts) {
+      let parts: ReadPart[] = [];
+      let size = 0;
+      for (let index = 0; index < batch.parts.length; index++) {
+        const { host, series, isLast } = batch.parts[index]!;
         if (open?.host !== host) open = this.#open(host);
         let read: ReadSeries[] = [];
         let isDue = false;
@@ -95,27 +108,38 @@ export class SeriesReader {
         for (let i = 0; i < all.length; i++) {
           const one = all[i]!;
           const decoded = this.#decode(one, open, fileBlocks);
-          if (decoded !== undefined) read.push(decoded);
+          if (decoded !== undefined) {
+            // The first `push` would reserve 17 elements.
+            if (all.length === 1) read = [decoded];
+            else read.push(decoded);
+          }
+          size += together.perSeries + (decoded?.values.length ?? 0);
           const isTurnOver = this.#work >= (this.#isLoading ? samplesPerLoadingTurn : samplesPerTurn);
           isDue ||= isTurnOver;
-          if (isDue && mayEndAfter(all, i)) {
-            yield { hostId: host.hostId, series: read, isLast: false };
+          if (isDue && i + 1 < all.length && mayEndAfter(all, i)) {
+            yield [
+              ...parts,
+              { hostId: host.hostId, series: read, isLast: false, missingCount: this.#missing.size },
+            ];
             this.#held.release();
-            read = [];
-            isDue = false;
+            [parts, read, size, isDue] = [[], [], 0, false];
           }
           if (!isTurnOver) continue;
           await nextQueryTurn(this.#signal, this.#work / samplesPerTurn);
           this.#work = 0;
           this.#signal?.throwIfAborted();
         }
-        yield { hostId: host.hostId, series: read, isLast };
+        parts.push({ hostId: host.hostId, series: read, isLast, missingCount: this.#missing.size });
+        size += all.length === 0 ? together.perSeries : 0;
+        if (size < together.samples && index + 1 < batch.parts.length) continue;
+        yield parts;
         this.#held.release();
+        [parts, size] = [[], 0];
       }
       // The buffers have reached the old generation by now, where they would accumulate until they cause a full collection.
       for (const buffer of uncached) free(buffer);
       // A host may continue in the next batch, and its time sets refer to the freed buffers.
-      open?.times.clear();
+      open?.times?.clear();
     }
   }
 
@@ -173,8 +197,9 @@ export class SeriesReader {
   }
 
   #open(host: FoundHost): OpenHost {
-    const heads = host.heads.map((head) => head.samples(this.#range));
-    return { host, heads, times: new Map() };
+    const heads = new Array<readonly Samples[]>(host.heads.length);
+    for (let i = 0; i < heads.length; i++) heads[i] = host.heads[i]!.samples(this.#range);
+    return { host, heads, times: host.extentCount > 1 ? new Map() : undefined };
   }
 
   #pagesOf(extents: readonly FoundExtent[], timesOf: OpenHost["times"], fileBlocks: FileBlocksById): Page[] {
@@ -184,11 +209,11 @@ export class SeriesReader {
       const { place, deleted } = extent;
       const hours = hoursToRead(place, this.#range);
       if ((extent.hours & hours) === 0) continue;
-      let times = timesOf.get(place);
+      let times = timesOf?.get(place);
       if (times === undefined) {
         const encoded = bytesAt(place, fileBlocks.get(place.fileBlockId));
         times = encoded && readTimes(place.host, encoded, hours);
-        timesOf.set(place, times);
+        timesOf?.set(place, times);
       }
       const bytes = bytesAt(extent, fileBlocks.get(extent.fileBlockId));
       const known = pages.length;
@@ -261,7 +286,8 @@ interface OpenHost {
   readonly host: FoundHost;
   /** The host's samples in the head, indexed by generation and then by series. */
   readonly heads: readonly (readonly Samples[])[];
-  readonly times: Map<HostInSegment, ReturnType<typeof readTimes> | undefined>;
+  /** Undefined for a host that has too few extents to share time sets. */
+  readonly times: Map<HostInSegment, ReturnType<typeof readTimes> | undefined> | undefined;
 }
 
 /** A file block that is damaged is undefined. */

@@ -1,4 +1,5 @@
 /** Completes the catalogue's results with retired series. The catalogue is always read first, so a series that retires meanwhile is found. */
+
 import { nextQueryTurn } from "@mon/base/node";
 import {
   type CompiledMatchers,
@@ -6,6 +7,7 @@ import {
   type HostLatest,
   type HostSeries,
   type Kind,
+  type Matcher,
   type MetricEntry,
   type Series,
   type SeriesSelector,
@@ -13,18 +15,29 @@ import {
 } from "@mon/store";
 import type { LabelCounts, LatestSample } from "@mon/store/internal";
 import {
+  allTime,
   countHost,
   countLabels,
   type HostArchive,
+  type HostState,
   inTurns,
   isKeyBefore,
+  itemsOf,
+  type LabelTally,
   listMetricsInTurns,
+  type MemoryAccount,
   MetricTally,
+  matcherLimits,
+  noInstance,
+  type RetiredSeries,
   StepBudget,
   selectSeriesInTurns,
   sortedInTurns,
 } from "@mon/store/internal";
-import { type RetiredSearchDeps, searchRetired } from "./retired-search.ts";
+import { valueIn } from "../query/part-filter.ts";
+import type { Segment } from "../segments/segment-list.ts";
+import { targetLabels } from "../segments/series-parts.ts";
+import { type RetiredSearchDeps, type RetiredSelector, searchRetired } from "./retired-search.ts";
 
 export interface RetiredReadDeps extends RetiredSearchDeps {
   readonly stored: HostArchive;
@@ -170,6 +183,8 @@ export async function metricsWithRetired(
   const listed = await listMetricsInTurns(deps.catalogue, selector, () => nextQueryTurn(signal), deps.stored);
   const hostIds = hostsWithRetired(deps, selector);
   if (hostIds.length === 0) return listed;
+  if (selector.isForLabelNames && (matchers?.length ?? 0) < matcherLimits.matchers)
+    return await withRetiredLabelNames(deps, selector, listed);
   const folds = new Map<string, FoldedSeries<Series>>();
   for await (const { hostId, series } of catalogueSeries(deps, { ...selector, hostIds }))
     folds.set(hostId, await FoldedSeries.of(series));
@@ -185,6 +200,60 @@ export async function metricsWithRetired(
   return [...byName.keys()].sort().map((name) => byName.get(name)!.reduce(sumOfMetrics));
 }
 
+/** Adds metrics for the label names that only retired series have. The segments' indexes show which are worth a search. */
+async function withRetiredLabelNames(
+  deps: RetiredReadDeps,
+  selector: SeriesSelector,
+  listed: readonly MetricEntry[],
+): Promise<MetricEntry[]> {
+  const entries = [...listed];
+  const known = new Set(listed.flatMap(({ labelNames }) => labelNames));
+  const matchersWith = (label: string): Matcher[] => [
+    ...(selector.matchers ?? []),
+    { label, type: "!=", value: "" },
+  ];
+  // Every retired series has an instance. If that is not known yet, one search finds all names.
+  const names = new Set(["instance"]);
+  if (known.has("instance")) {
+    using pinned = deps.segments.pin({ ...allTime, startMs: selector.range?.startMs ?? allTime.startMs });
+    for (const segment of pinned.segments) {
+      await addLabelNames(segment, names, known, deps.noteUnreadable);
+      await nextQueryTurn(selector.signal);
+    }
+  }
+  for (const name of names) {
+    if (known.has(name)) continue;
+    for (const entry of await metricsWithRetired(deps, {
+      ...selector,
+      matchers: matchersWith(name),
+      isForLabelNames: false,
+    })) {
+      entries.push(entry);
+      for (const other of entry.labelNames) known.add(other);
+    }
+  }
+  return entries;
+}
+
+/** Adds the label names of all series of a segment. It may leave out those that are `known`. */
+async function addLabelNames(
+  segment: Segment,
+  names: Set<string>,
+  known: ReadonlySet<string>,
+  onDamage: (reason: string) => void,
+): Promise<void> {
+  const directory = await segment.readableDirectory(onDamage);
+  if (directory === undefined) return;
+  for (const name of targetLabels) if (!known.has(name) && directory.targets.hasLabel(name)) names.add(name);
+  for (const name of directory.labels?.names ?? []) if (name !== "__name__") names.add(name);
+  for (const span of directory.labels === undefined ? directory.groups : []) {
+    const [group] = await segment.file.groups([span]);
+    if (group === undefined) onDamage(segment.noteDamagedFileBlock());
+    for (let shape = 0; group !== undefined && shape < group.shapeCount; shape++)
+      for (const { name } of group.shapes.at(shape).labels) names.add(name);
+  }
+}
+
 function sumOfMetrics(a: MetricEntry, b: MetricEntry): MetricEntry {
   const labelNames = [...new Set([...a.labelNames, ...b.labelNames])].sort();
   return { name: a.name, kind: Math.min(a.kind, b.kind) as Kind, series: a.series + b.series, labelNames };
@@ -194,14 +263,78 @@ function sumOfMetrics(a: MetricEntry, b: MetricEntry): MetricEntry {
 export async function labelCountsWithRetired(
   deps: RetiredReadDeps,
   signal?: AbortSignal,
+  memory?: MemoryAccount,
 ): Promise<LabelCounts> {
   const { catalogue, stored } = deps;
   const breathe = (): Promise<void> => nextQueryTurn(signal);
-  const { tally, otherHostIds } = await countLabels(catalogue, stored, breathe, signal);
-  const others = new Set(otherHostIds);
-  const hostIds = otherHostIds.filter((hostId) => catalogue.retired.has(hostId));
-  const budget = new StepBudget();
-  for await (const host of seriesWithRetired(deps, { hostIds, ...(signal && { signal }) }))
-    if (await inTurns(countHost(tally, host, budget), breathe)) others.delete(host.hostId);
-  return { tally, otherHostIds: [...others] };
+  const doubtful = new Set<string>();
+  for (let attempt = 1; ; attempt++) {
+    const excluded = (hostId: string): boolean =>
+      (attempt < countAttemptsMax ? doubtful : catalogue.retired).has(hostId);
+    const versions = new Map(
+      Array.from(catalogue.retired, ([hostId, retired]) => [hostId, versionOf(retired)]),
+    );
+    const { tally, otherHostIds } = await countLabels(catalogue, stored, breathe, {
+      signal,
+      memory,
+      excluded,
+    });
+    const others = new Set(otherHostIds);
+    const counted =
+      attempt < countAttemptsMax ? [...catalogue.retired.keys()].filter((hostId) => !others.has(hostId)) : [];
+    const known = doubtful.size;
+    await addRetired(deps, tally, { hostIds: counted, signal }, doubtful);
+    // Series that have retired or resumed since the catalogue was counted would be counted twice, or not at all.
+    for (const hostId of counted)
+      if (versionOf(catalogue.retired.get(hostId)) !== versions.get(hostId)) doubtful.add(hostId);
+    if (doubtful.size > known) continue;
+
+    const hostIds = otherHostIds.filter((hostId) => catalogue.retired.has(hostId));
+    const budget = new StepBudget();
+    for await (const host of seriesWithRetired(deps, { hostIds, ...(signal && { signal }) }))
+      if (await inTurns(countHost(tally, host, budget), breathe)) others.delete(host.hostId);
+    return { tally, otherHostIds: [...others] };
+  }
+}
+
+/** The last attempt lists the series of all hosts with retired ones, which is slow but needs no retry. */
+const countAttemptsMax = 3;
+
+function versionOf(retired: RetiredSeries | undefined): string {
+  return `${retired?.version} ${retired?.unchecked.size}`;
+}
+
+/**
+ * Adds the retired series of hosts whose other series are in a tally.
+ *
+ * @param doubtful - receives the hosts whose series may have the labels of another's, or that have left the memory
+ */
+async function addRetired(
+  deps: RetiredReadDeps,
+  tally: LabelTally,
+  selector: RetiredSelector,
+  doubtful: Set<string>,
+): Promise<void> {
+  const { table } = deps.catalogue;
+  /** The host of each stored value of `instance` that was found among the retired series. */
+  const owners = new Map<string, string>();
+  const isOwner = ({ hostId, series }: HostState, value: string): boolean => {
+    if (!owners.has(value)) {
+      const postings = table.index.label({ name: "instance", value })?.series;
+      const isCounted = postings !== undefined && table.hostsOfAny(itemsOf(postings)).has(series.host);
+      const isFree = value !== noInstance && tally.byLabel.get("instance")?.has(value) !== true;
+      if (isCounted || isFree) owners.set(value, hostId);
+    }
+    return owners.get(value) === hostId;
+  };
+  for await (const batch of searchRetired(deps, selector)) {
+    const host = deps.catalogue.host(batch.hostId);
+    if (host === undefined) doubtful.add(batch.hostId);
+    if (host === undefined || doubtful.has(batch.hostId)) continue;
+    const absent = batch.all.filter(({ series }) => !host.series.hasNumber(table.find(series)));
+    for (const { series } of await batch.confirm(absent)) {
+      if (isOwner(host, valueIn(series.labels, "instance")!)) tally.addSeries(host.hostId, series);
+      else doubtful.add(host.hostId);
+    }
+  }
 }

@@ -55,7 +55,7 @@ export class DirectoryExcerpt implements TargetDirectory {
 
 function sparseList(length: number, targets: ReadonlyMap<number, ExcerptTarget>): TargetDirectory["targets"] {
   const at = (index: number): SeriesPart => targets.get(index)!.part;
-  return { length, at, numberIn: (table, index) => table.numberOf(at(index)) };
+  return { length, at, numberIn: (table, index) => table.numberOf(at(index).name, at(index).labels) };
 }
 
 function sparseHosts(targets: ReadonlyMap<number, ExcerptTarget>): TargetDirectory["hosts"] {

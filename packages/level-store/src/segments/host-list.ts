@@ -109,8 +109,13 @@ export class HostList {
 
   /** Returns undefined if the target's host has no samples in the segment. */
   ofTarget(target: number): SegmentHost | undefined {
-    const index = this.#hostOfTarget[target] ?? -1;
+    const index = this.indexOfTarget(target);
     return index < 0 ? undefined : this.#at(index, this.#targets.hostIdAt(target));
+  }
+
+  /** Returns the index of a target's host, or −1. */
+  indexOfTarget(target: number): number {
+    return this.#hostOfTarget[target] ?? -1;
   }
 
   /** Returns `HostHours.hours` of a host. */

@@ -27,6 +27,11 @@ export class LabelIndex {
     this.memoryBytes = bytes;
   }
 
+  /** The names of all labels of shapes. */
+  get names(): Iterable<string> {
+    return this.#spans.keys();
+  }
+
   get spans(): LabelSpan[] {
     return [...this.#spans.values()].flat();
   }

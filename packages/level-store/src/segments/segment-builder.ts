@@ -5,9 +5,10 @@ import { type SegmentInfo, windowOf } from "./format.ts";
 import type { Samples } from "./page.ts";
 import { PageTable } from "./page-table.ts";
 import { SegmentWriter } from "./segment-writer.ts";
-import { PartNumbers, type SeriesPart } from "./series-parts.ts";
+import type { SeriesPart } from "./series-parts.ts";
 import { ShapeKeys } from "./shape-keys.ts";
 import { ShapeNumbers } from "./shape-numbers.ts";
+import { TargetTable } from "./target-table.ts";
 
 /** Where new segments go. */
 export interface SegmentOutput {
@@ -38,7 +39,7 @@ export function segmentName(job: number, startHour: number): string {
  */
 export class SegmentBuilder {
   readonly shapes: ShapeNumbers = new ShapeNumbers();
-  readonly targets: PartNumbers = new PartNumbers();
+  readonly targets: TargetTable = new TargetTable();
   readonly #output: SegmentOutput;
   /** The pages of each window, keyed by the window's first hour. */
   readonly #tables = new Map<number, PageTable>();
@@ -57,7 +58,7 @@ export class SegmentBuilder {
    * @param target - a number of {@link SegmentBuilder.targets}
    */
   add(shape: number, target: number, kind: Kind, { timestampsMs, values, flags }: Samples): void {
-    for (const { from, to, times, table } of this.#cutsOf(this.targets.parts[target]!.name, timestampsMs)) {
+    for (const { from, to, times, table } of this.#cutsOf(this.targets.hostIdAt(target), timestampsMs)) {
       const isWhole = to - from === values.length;
       table.add(
         shape,
@@ -124,7 +125,7 @@ export class SegmentBuilder {
       hours,
       level: 0,
       unindexedShapesMax,
-      targetKeys: Array.from(used, (target) => this.targets.parts[target]!.key),
+      targetKeys: Array.from(used, (target) => this.targets.keyAt(target)),
     });
     let last: { readonly shape: number; readonly part: SeriesPart } | undefined;
     pages.forEachSeries(keys.ranks, targetRanks, (shape, target, own) => {

@@ -125,12 +125,4 @@ export class PartNumbers {
     this.#lastNumber = number;
     return number;
   }
-
-  /** Returns, by number, the position of each part in the order of keys. */
-  ranks(): Int32Array {
-    const ranks = new Int32Array(this.parts.length);
-    for (const [rank, key] of [...this.#numbers.keys()].sort().entries())
-      ranks[this.#numbers.get(key)!] = rank;
-    return ranks;
-  }
 }

@@ -51,6 +51,22 @@ export function compareHostIds(keys: TargetKeys, a: number, b: number): number {
   }
 }
 
+/** Compares two keys as strings, by which segments are sorted. In UTF-16, characters of four bytes come before U+E000 to U+FFFF. */
+export function compareKeys(keys: TargetKeys, a: number, b: number): number {
+  const { bytes } = keys;
+  const aEnd = keys.startOf(a + 1);
+  const bEnd = keys.startOf(b + 1);
+  let i = keys.startOf(a);
+  let j = keys.startOf(b);
+  for (; i < aEnd && j < bEnd; i++, j++) {
+    const left = bytes[i]!;
+    const right = bytes[j]!;
+    if (left === right) continue;
+    return left >= 0xee && right >= 0xee && left >= 0xf0 !== right >= 0xf0 ? right - left : left - right;
+  }
+  return aEnd - i - (bEnd - j);
+}
+
 /** Returns a string as it appears in keys, with its quotes. */
 export function quoted(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(JSON.stringify(text)));

@@ -102,6 +102,14 @@ export class TargetList implements TargetKeys {
     return indexes.sort((a, b) => a - b);
   }
 
+  /** Whether any target has a label. */
+  hasLabel(label: string): boolean {
+    const name = quoted(label);
+    for (let index = 0; index < this.length; index++)
+      if (valueHashOf(this, index, name) !== undefined) return true;
+    return false;
+  }
+
   #hashValues(label: string): Int32Array {
     const name = quoted(label);
     const hashes = new Int32Array(this.length);

@@ -1,5 +1,5 @@
 import type { TimeRange } from "@mon/store";
-import { type GatheredSamples, type SampleMemory, sampleMemoryOf } from "../head/gathered-samples.ts";
+import { createSampleMemory, type GatheredSamples, type SampleMemory } from "../head/gathered-samples.ts";
 import type { SeriesNumbers } from "../head/head-selector.ts";
 import type { SelectedHost } from "../head/selected-host.ts";
 import { ShapeNumbers } from "../segments/shape-numbers.ts";
@@ -34,7 +34,7 @@ export class HeadCopier implements SeriesNumbers {
 
   /** @returns the work that it took, in samples */
   readonly add = (host: SelectedHost): number => {
-    scratch ??= sampleMemoryOf(new Float64Array(copyLength.max));
+    scratch ??= createSampleMemory(copyLength.max);
     const samples = host.gather(this.#range, scratch);
     const kinds = host.hasMixedKinds ? host.kinds(this.#range) : undefined;
     const copy = this.#withRoomFor(2 * samples.timestampsAt);

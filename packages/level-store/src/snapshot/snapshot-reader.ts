@@ -1,7 +1,8 @@
+import type { HostRuns, SampleSelector } from "@mon/store";
 import { Expiry, type Querier } from "@mon/store/internal";
 import { failureOf } from "../failure.ts";
 import type { ShardedSelector } from "../query/part-filter.ts";
-import { listSeries, type SelectDeps, selectSeries } from "../query/select.ts";
+import { listSeries, type SelectDeps, selectTogether } from "../query/select.ts";
 import { createCaches, type SegmentCaches, SegmentFile } from "../segments/segment-file.ts";
 import { Segment } from "../segments/segment-list.ts";
 import { Tombstone } from "../segments/tombstone.ts";
@@ -55,10 +56,14 @@ export class SnapshotReader {
         throw failureOf(error, list.folder);
       }
     }
+    async function* selecting(selector: SampleSelector): AsyncGenerator<HostRuns> {
+      for await (const hosts of reading(selectTogether(deps, selector)))
+        for (let i = 0; i < hosts.length; i++) yield hosts[i]!;
+    }
     const scope: ShardedSelector = { instanceShard };
     return {
       series: (selector) => reading(listSeries(deps, { ...selector, ...scope, range: selector.range! })),
-      select: (selector) => reading(selectSeries(deps, { ...selector, ...scope })),
+      select: (selector) => selecting({ ...selector, ...scope }),
       damage,
     };
   }

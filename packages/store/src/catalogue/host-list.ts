@@ -84,6 +84,9 @@ export async function listMatchingHosts(
 /** Longer postings take more time to look through than they can save. */
 const postingsMax = 65_536;
 
+/** Hosts with fewer series than this on average are cheap to look at. */
+const smallHostSeries = 16;
+
 /** Returns the sorted ids of the hosts in memory that have the rarest of the values that some matchers require, or retired series. */
 function candidatesOf(catalogue: Catalogue, matchers: readonly Matcher[]): readonly string[] {
   const { table } = catalogue;
@@ -95,6 +98,12 @@ function candidatesOf(catalogue: Catalogue, matchers: readonly Matcher[]): reado
     if (numbers.length <= (rarest?.length ?? postingsMax)) rarest = numbers;
   }
   if (rarest === undefined) return catalogue.hostIds();
+  // Where each series is likely to have its own host, counting the hosts would only confirm that most are candidates.
+  if (
+    2 * rarest.length > catalogue.hostsInMemory &&
+    catalogue.seriesInMemory < smallHostSeries * catalogue.hostsInMemory
+  )
+    return catalogue.hostIds();
   const hosts = table.hostsOfAny(rarest);
   if (2 * hosts.size > catalogue.hostsInMemory) return catalogue.hostIds();
   const ids = new Set(Array.from(hosts, (number) => catalogue.hostAt(number).hostId));

@@ -1,4 +1,5 @@
 import { isUnlistedHost } from "../internal-hosts.ts";
+import type { MemoryAccount } from "../read/memory-account.ts";
 import { type Label, noInstance, type Series } from "../sample/sample.ts";
 import type { HostSeries, LabelCounts } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
@@ -14,6 +15,13 @@ interface EvictedCounts extends LabelCounts {
   readonly instances: ReadonlySet<string>;
 }
 
+interface CountOptions {
+  readonly signal?: AbortSignal | undefined;
+  readonly memory?: MemoryAccount | undefined;
+  /** Selects further hosts in memory that are not counted. The caller must add the retired series of all others. */
+  readonly excluded?: ((hostId: string) => boolean) | undefined;
+}
+
 /** Caches counts by the array of evicted host ids, which is replaced on every change. An evicted host's series do not change. */
 const knownCounts = new WeakMap<readonly string[], EvictedCounts>();
 /** Counts with more label values than this are not cached, since the purpose of eviction is to save memory. */
@@ -21,7 +29,7 @@ const keptValuesMax = 100_000;
 
 /**
  * Implements `QueryShortcuts.labelCounts`. Hosts in memory are counted from the lengths of the inverted index's lists.
- * Evicted hosts are read back when they have changed. Hosts with retired series are not counted; see {@link countHost}.
+ * Evicted hosts are read back when they have changed. Those with retired series are not counted; see {@link countHost}.
  *
  * @param nextTurn - yields to the event loop
  */
@@ -29,17 +37,17 @@ export async function countLabels(
   catalogue: Catalogue,
   archive: HostArchive,
   nextTurn: () => Promise<void>,
-  signal?: AbortSignal,
+  { signal, memory, excluded }: CountOptions = {},
 ): Promise<LabelCounts> {
   const breathe = (): Promise<void> => pause({ ...(signal && { signal }) }, nextTurn);
   let hostIds = catalogue.evicted.ids();
-  let evicted = await countEvicted(catalogue, hostIds, breathe, archive);
+  let evicted = await countEvicted(catalogue, hostIds, breathe, archive, memory);
   // Hosts that were evicted or restored meanwhile would be missed, or counted twice.
   while (hostIds !== catalogue.evicted.ids()) {
     hostIds = catalogue.evicted.ids();
-    evicted = await countEvicted(catalogue, hostIds, breathe, archive);
+    evicted = await countEvicted(catalogue, hostIds, breathe, archive, memory);
   }
-  return await inTurns(countAll(catalogue, evicted), breathe);
+  return await inTurns(countAll(catalogue, evicted, new LabelTally(memory), excluded), breathe);
 }
 
 /** Adds all series of a host to a tally, unless they may duplicate counted ones or each other. @returns whether it did */
@@ -76,10 +84,11 @@ async function countEvicted(
   all: readonly string[],
   breathe: () => Promise<void>,
   archive: HostArchive,
+  memory: MemoryAccount | undefined,
 ): Promise<EvictedCounts> {
   const known = knownCounts.get(all);
   if (known !== undefined) return known;
-  const tally = new LabelTally();
+  const tally = new LabelTally(memory);
   const instances = new Set<string>();
   const otherHostIds = all.filter((hostId) => isUncounted(catalogue, hostId));
   const hostIds = all.filter((hostId) => !isUncounted(catalogue, hostId));
@@ -102,10 +111,14 @@ async function countEvicted(
   return counts;
 }
 
-function* countAll(catalogue: Catalogue, evicted: EvictedCounts): InTurns<LabelCounts> {
+function* countAll(
+  catalogue: Catalogue,
+  evicted: EvictedCounts,
+  tally: LabelTally,
+  excluded: CountOptions["excluded"],
+): InTurns<LabelCounts> {
   const { table } = catalogue;
-  const tally = new LabelTally();
-  const others = otherHosts(catalogue, evicted.instances);
+  const others = otherHosts(catalogue, evicted.instances, excluded);
   // The index lists a series once, however many hosts have it. `extras` corrects that count for shared and excluded series.
   const extras = table.sharedSeries();
   for (const hostId of catalogue.hostIds()) {
@@ -142,13 +155,18 @@ function* countAll(catalogue: Catalogue, evicted: EvictedCounts): InTurns<LabelC
   return { tally, otherHostIds: [...others, ...evicted.otherHostIds].sort() };
 }
 
-/** Returns the hosts in memory that are not counted: those of rules, with retired series, or with another's `instance`. */
-function otherHosts(catalogue: Catalogue, ofEvicted: ReadonlySet<string>): Set<string> {
+/** Returns the hosts in memory that are not counted: those of rules, the excluded ones, and those with another's `instance`. */
+function otherHosts(
+  catalogue: Catalogue,
+  ofEvicted: ReadonlySet<string>,
+  excluded: CountOptions["excluded"],
+): Set<string> {
   const { table } = catalogue;
-  const others = new Set(catalogue.hostIds().filter((hostId) => isUncounted(catalogue, hostId)));
+  const isLeftOut = (hostId: string): boolean => isUnlistedHost(hostId) || excluded?.(hostId) === true;
+  const others = new Set(catalogue.hostIds().filter(isLeftOut));
   const taken = new Set<string>();
   const take = (hostId: string, value: string): void => {
-    if (isUncounted(catalogue, hostId)) return;
+    if (isLeftOut(hostId)) return;
     if (taken.has(value) || ofEvicted.has(value)) others.add(hostId);
     taken.add(value);
   };

@@ -1,4 +1,8 @@
+import type { MemoryAccount } from "../read/memory-account.ts";
 import { noInstance, type Series } from "../sample/sample.ts";
+
+/** The approximate memory of a counted value without its text, and of the sets that find the shared instances. */
+const valueBytes = 160;
 
 /** A number of series. */
 export interface SeriesCounter {
@@ -14,6 +18,13 @@ export class LabelTally {
   readonly byLabel: Map<string, Map<string, SeriesCounter>> = new Map();
   /** Caches the last label and its counter for each position in a series, since consecutive series differ in few labels. */
   readonly #last: { readonly name: string; readonly value: string; readonly counter: SeriesCounter }[] = [];
+
+  readonly #memory: MemoryAccount | undefined;
+
+  /** @param memory - is charged for each value, and is never released */
+  constructor(memory?: MemoryAccount) {
+    this.#memory = memory;
+  }
 
   /** Counts one stored series. */
   addSeries(hostId: string, { name, labels }: Pick<Series, "name" | "labels">): void {
@@ -50,6 +61,7 @@ export class LabelTally {
     }
     let counter = values.get(value);
     if (counter === undefined) {
+      this.#memory?.hold(valueBytes + value.length);
       counter = { series: 0 };
       values.set(value, counter);
     }

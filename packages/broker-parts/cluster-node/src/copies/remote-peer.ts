@@ -153,6 +153,7 @@ export class RemotePeer implements Peer, CataloguePeer {
         acceptsPacked: true,
         acceptsTargets,
         acceptsValuesOf,
+        acceptsLabelNames: selector.isForLabelNames === true,
       },
       { timeoutMs: listTimeoutMs, ...(signal !== undefined && { signal }) },
     );

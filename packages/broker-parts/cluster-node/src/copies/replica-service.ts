@@ -138,6 +138,7 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
           ...(hosts.length > 0 && { hostIds: hosts }),
           matchers: matchersOf(matchers),
           signal: context.signal,
+          ...(request.acceptsLabelNames && { isForLabelNames: true }),
           ...(startMs !== undefined &&
             endMs !== undefined && { range: { startMs: Number(startMs), endMs: Number(endMs) } }),
         },

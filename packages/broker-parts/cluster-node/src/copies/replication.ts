@@ -33,7 +33,14 @@ import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring } from "@mon/runtime";
 import { blockMs, type Deletion, type Fragment, StoreError, type WriteFate } from "@mon/store";
 import type { CompleteStore, HostShare } from "@mon/store/internal";
-import { copyColumns, hasDictionaries, rowCountOf, slotsOf } from "@mon/store/internal";
+import {
+  copyColumns,
+  hasDictionaries,
+  meteredReads,
+  type OpenAccount,
+  rowCountOf,
+  slotsOf,
+} from "@mon/store/internal";
 import type { ClusterMember } from "../cluster-member.ts";
 import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
 import type { ClusterPeers } from "../peers/cluster-peers.ts";
@@ -79,6 +86,8 @@ export interface ReplicationDeps {
   readonly receivedCopies: (fragments: readonly Fragment[]) => void;
   /** The memory budget for data from other brokers, which is separate from that for agents. */
   readonly budget: ByteBudget;
+  /** Limits the memory of the reads that this broker serves. */
+  readonly openAccount?: OpenAccount | undefined;
   readonly retentionMs: () => number;
   /** Returns the cluster's time, which may differ from this broker's clock. */
   readonly knownNow: () => number;
@@ -168,7 +177,9 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       recordDelete: deps.recordDelete,
     });
     const foreign = new ForeignPartitions(nodeId, store);
+    const reads = meteredReads(store, deps.openAccount);
     const server = new ReplicaServer({
+      reads,
       foreign,
       store,
       book,
@@ -184,7 +195,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       dictionaries: hasDictionaries(store) ? store : undefined,
       receivedCopies: deps.receivedCopies,
     };
-    const catalogueServer = new CatalogueServer({ store, server });
+    const catalogueServer = new CatalogueServer({ store, reads, server });
     this.#catalogueServer = catalogueServer;
     const peers = (id: string): RemotePeer | ReplicaServer => (id === nodeId ? server : this.#remote(id));
     const takesReports = (id: string): boolean => cluster.peers.takesReports(id);
@@ -222,7 +233,10 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     });
     this.#shares = new CopyShares({
       nodeId,
-      store,
+      store: {
+        targets: (selector) => reads.targets(selector),
+        checksums: (request) => store.checksums(request),
+      },
       book,
       server,
       clock,

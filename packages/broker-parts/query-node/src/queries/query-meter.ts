@@ -30,7 +30,7 @@ const peak = 1;
  * Counts the samples and the memory of one evaluation, and enforces the broker's limit on the memory of queries. Node's
  * `resourceLimits` cannot do that, because they exclude buffers and end all queries of a thread.
  */
-export class QueryMeter implements MemoryAccount {
+export class QueryMeter implements MemoryAccount, Disposable {
   readonly state: MeterState;
   /** The error with which memory was refused on this thread. A store may have wrapped it in an error of its own. */
   refusal: Error | undefined;
@@ -90,6 +90,10 @@ export class QueryMeter implements MemoryAccount {
   close(): void {
     this.#isClosed = true;
     Atomics.sub(this.state.total, 0, Atomics.exchange(this.#units, held, 0));
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   #take(units: number): void {

@@ -1,7 +1,7 @@
 import { ConcurrencyLimiter } from "@mon/rpc";
 import type { PartBrokers } from "../parts/part-call.ts";
-import { unitBytes } from "./query-meter.ts";
-import { type QueryCall, RunningQuery } from "./running-query.ts";
+import { QueryMeter, unitBytes } from "./query-meter.ts";
+import { type QueryCall, RunningQuery, type RunningQueryDeps } from "./running-query.ts";
 import type { QueryWorkers, TaskDispatcher } from "./task-dispatcher.ts";
 
 /** The limits are read for each query, because they can change. */
@@ -58,13 +58,22 @@ export class QueryRunner {
     return pools === undefined ? 0 : pools.queries.size + pools.rules.size;
   }
 
+  /** Opens an account for a read that is no evaluation of a query on this broker. */
+  openAccount(): QueryMeter {
+    return new QueryMeter({ ...this.#memory(), isRule: false });
+  }
+
+  #memory(): RunningQueryDeps["memory"] {
+    return { total: this.#total, bytesMax: this.#deps.limits.memoryBytesMax ?? 2 ** 30 };
+  }
+
   begin(call: QueryCall): RunningQuery {
-    const { limiter, draining, limits } = this.#deps;
+    const { limiter, draining } = this.#deps;
     const query = new RunningQuery(call, {
       limiter,
       waitForTrial: (signal) => this.#waitForTrial(call.text, signal),
       draining,
-      memory: { total: this.#total, bytesMax: limits.memoryBytesMax ?? 2 ** 30 },
+      memory: this.#memory(),
       onEnd: (ended) => {
         if (this.running.delete(ended)) this.#deps.onEnd?.(ended);
       },

@@ -103,8 +103,12 @@ export class TaskRun<Name extends TaskName> {
   #controlOf(signal: AbortSignal): ThreadControl {
     const { attempt, samplesMax, divideFor } = this.#deps;
     const limits = { signal, meter: attempt.query.newMeter(), samplesMax };
-    const onLong = (): void => void this.#becomeLong();
-    registerQuery(signal, { isRule: attempt.query.call.isRule ?? false, onLong });
+    const onLong = (): void => void this.#becomeLong(false);
+    registerQuery(signal, {
+      isRule: attempt.query.call.isRule ?? false,
+      onLong,
+      onQuantum: () => void this.#becomeLong(true),
+    });
     return { ...limits, onLong, divide: divideFor?.(limits) };
   }
 
@@ -120,12 +124,18 @@ export class TaskRun<Name extends TaskName> {
     }
   }
 
-  /** Starts the workers that the task could use, and moves it off the main thread once one is ready. */
-  async #becomeLong(): Promise<void> {
+  /**
+   * Starts the workers that the task could use, and moves it off the main thread once one is ready. Starting a worker and repeating the
+   * task there costs about a quantum of turns. A task that was not long before, and finds no worker, therefore gets that long to finish.
+   */
+  async #becomeLong(hasUsedQuantum: boolean): Promise<void> {
     const { onLong, needWorkers, pool } = this.#deps;
     if (this.#hasEnded) return;
+    // A rule will be evaluated again.
+    const isRepeated = this.#workers !== undefined || this.#deps.attempt.query.call.isRule;
+    if (!this.isLong) onLong();
     this.isLong = true;
-    onLong();
+    if (!hasUsedQuantum && !isRepeated && pool?.size === 0) return;
     await this.expectLong();
     if (!this.#hasEnded) await needWorkers(this.#workers!);
     if (this.#onMainThread !== undefined && pool?.pick() !== undefined) this.#onMainThread.abort(moved);

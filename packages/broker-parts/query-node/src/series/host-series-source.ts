@@ -208,7 +208,8 @@ export class HostSeriesSource implements SeriesSource {
     known: SharedInstances | undefined,
     loan: Loan = {},
   ): AsyncGenerator<readonly SeriesSamples[]> {
-    const shared = new SharedInstances();
+    using held = new HeldMemory(request.memory);
+    const shared = new SharedInstances(held.hold);
     const ahead: StoredBatch[] = [];
     const size = { series: 0, samples: 0 };
     let samplesAtTurn = 0;
@@ -236,6 +237,8 @@ export class HostSeriesSource implements SeriesSource {
         await this.#splitSeries(request, shared.isComplete ? shared : known, shared.hasLabels),
         request.memory,
       );
+      // The merger knows all shared instances, so no more are collected.
+      shared.stop();
       yield* mergedBy(merger, ahead.splice(0));
     }
     merger ??= new SeriesMerger({ instances: shared.values }, request.memory);
@@ -252,13 +255,26 @@ export class HostSeriesSource implements SeriesSource {
   ): Promise<SplitSeries> {
     const selectors = alternativesOf(request).map((matchers) => this.#selectorOf(matchers, request));
     const view = this.#view;
-    const found = known ?? ("targets" in view ? await sharedInstancesOfTargets(view, selectors) : undefined);
+    using held = new HeldMemory(request.memory);
+    const isForLatest = this.#usesLastValues(request);
+    const ofTargets = selectors.map((selector) => ({ ...selector, isForLatest }));
+    const found =
+      known ?? ("targets" in view ? await sharedInstancesOfTargets(view, ofTargets, held.hold) : undefined);
     // Series that all take their `instance` from their host's id differ from each other.
     if (found === undefined && !hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
       return { instances: new Set() };
     const breathe = (): Promise<void> => this.#breathe(request.signal);
-    const shared = found ?? (await findSharedInstances(this.#view, selectors, breathe));
-    return await findSplitSeries(this.#view, selectors, shared, breathe);
+    const shared = found ?? (await findSharedInstances(this.#view, selectors, breathe, held.hold));
+    return await findSplitSeries(this.#view, selectors, shared, breathe, held.hold);
+  }
+
+  #usesLastValues({ lastOnly, untilMs }: SelectRequest): boolean {
+    return (
+      lastOnly &&
+      untilMs > this.#now() - lastValuesAgeMsMax &&
+      "latest" in this.#view &&
+      !this.#view.isLatestCostly
+    );
   }
 
   /** Reads some series again, with all their samples. */
@@ -268,7 +284,7 @@ export class HostSeriesSource implements SeriesSource {
     const isSplit = ({ labels }: SeriesSamples): boolean =>
       split.instances.has(labels.get("instance")) && split.ends.has(labels.key);
     const whole = { ...request, reduction: undefined };
-    for await (const { position, series } of this.#stored(whole, new SharedInstances(), split.hostIds))
+    for await (const { position, series } of this.#stored(whole, new SharedInstances().stop(), split.hostIds))
       yield* merger.add({ position, series: series.filter(isSplit) });
     yield* merger.finish();
   }
@@ -284,9 +300,9 @@ export class HostSeriesSource implements SeriesSource {
     hostIds?: ReadonlySet<string>,
   ): AsyncGenerator<StoredBatch> {
     const alternatives = alternativesOf(request);
-    const usesLastValues = request.lastOnly && request.untilMs > this.#now() - lastValuesAgeMsMax;
+    const usesLastValues = this.#usesLastValues(request);
     for (const [index, matchers] of alternatives.entries()) {
-      if (usesLastValues && "latest" in this.#view && !this.#view.isLatestCostly) {
+      if (usesLastValues && "latest" in this.#view) {
         yield* this.#selectLast(this.#view, matchers, request, shared);
         continue;
       }
@@ -294,13 +310,41 @@ export class HostSeriesSource implements SeriesSource {
         ...this.#selectorOf(matchers, request),
         ...(hostIds && { hostIds: [...hostIds].sort() }),
       };
+      let plain: SeriesSamples[] = [];
+      let samples = 0;
       for await (const host of this.#view.select(selector)) {
-        const targets = alternatives.length === 1 ? (host.sharedTargets ?? host.targets) : undefined;
+        const targets =
+          alternatives.length === 1 && !shared.isStopped ? (host.sharedTargets ?? host.targets) : undefined;
         if (targets !== undefined) shared.addAll(targets);
-        const position = { selector: index, hostId: host.hostId };
-        if (host.runs.some(isPartRun)) yield* this.#joined(host, selector, request, { shared, position });
+        const { hostId, runs, release } = host;
+        const hasParts = runs.some(isPartRun);
+        // Where no series needs merging, small hosts are gathered here, before any further generator.
+        if (shared.isComplete && shared.values.size === 0 && !hasParts && runs.length < gatheredMin.series) {
+          for (const reason of host.missing) this.#missing.add(reason);
+          for (const { series, timestampsMs, values, skipped } of runs) {
+            plain.push({
+              labels: hostLabels(hostId, series),
+              timestampsMs,
+              values,
+              skipped,
+              histograms: undefined,
+            });
+            samples += values.length;
+          }
+          // A batch should end where the store can reuse its memory.
+          const factor = release === undefined ? 2 : 1;
+          if (plain.length < factor * gatheredMin.series && samples < factor * gatheredMin.samples) continue;
+          yield { position: undefined, series: plain, release };
+          [plain, samples] = [[], 0];
+          continue;
+        }
+        if (plain.length > 0) yield { position: undefined, series: plain };
+        [plain, samples] = [[], 0];
+        const position = { selector: index, hostId };
+        if (hasParts) yield* this.#joined(host, selector, request, { shared, position });
         else for (const batch of this.#samplesOf(host, shared, position)) yield batch;
       }
+      if (plain.length > 0) yield { position: undefined, series: plain };
     }
   }
 

@@ -3,7 +3,7 @@ import type { HostSeries, SeriesSelector } from "@mon/store";
 import type { QueryShortcuts, SeriesLister } from "@mon/store/internal";
 import { wholeSeriesOf } from "@mon/store/internal";
 import type { Position, SplitSeries } from "./series-merger.ts";
-import { SharedInstances } from "./shared-instances.ts";
+import { entryBytes, SharedInstances } from "./shared-instances.ts";
 
 /** The number of series examined before yielding to the event loop. */
 const seriesPerTurn = 10_000;
@@ -12,8 +12,9 @@ const seriesPerTurn = 10_000;
 export async function sharedInstancesOfTargets(
   view: SeriesLister & QueryShortcuts,
   selectors: readonly SeriesSelector[],
+  hold?: (bytes: number) => void,
 ): Promise<SharedInstances | undefined> {
-  const shared = new SharedInstances();
+  const shared = new SharedInstances(hold);
   for (const selector of selectors) {
     const targets = await view.targets({ ...selector, isApproximate: true });
     if (targets === undefined) return undefined;
@@ -27,8 +28,9 @@ export async function findSharedInstances(
   view: SeriesLister,
   selectors: readonly SeriesSelector[],
   breathe: () => Promise<void>,
+  hold?: (bytes: number) => void,
 ): Promise<SharedInstances> {
-  const shared = new SharedInstances();
+  const shared = new SharedInstances(hold);
   for await (const { hostId, series } of listed(view, selectors, breathe))
     for (const one of series) shared.add(hostId, one);
   return shared;
@@ -40,6 +42,7 @@ export async function findSplitSeries(
   selectors: readonly SeriesSelector[],
   shared: SharedInstances,
   breathe: () => Promise<void>,
+  hold?: (bytes: number) => void,
 ): Promise<SplitSeries> {
   const instances = shared.values;
   if (instances.size === 0) return { instances };
@@ -53,7 +56,10 @@ export async function findSplitSeries(
       const labels = hostLabels(hostId, one);
       if (!instances.has(labels.get("instance"))) continue;
       if (seen.has(labels.key)) ends.set(labels.key, position);
-      else seen.add(labels.key);
+      else {
+        hold?.(entryBytes + labels.key.length);
+        seen.add(labels.key);
+      }
     }
   }
   return { instances, ends };

@@ -2,7 +2,8 @@ import { nextQueryTurn } from "@mon/base/node";
 import { type Expression, format, parse, type QueryRange } from "@mon/promql";
 import { explain, hostLabels, hostMatchers, typeOf } from "@mon/promql/internal";
 import { ApiError, HostSeriesSource, parseSelectors } from "@mon/query-node";
-import type { HostSeries, Label, Matcher, MetricEntry, TimeRange } from "@mon/store";
+import type { HostSeries, Label, Matcher, MetricEntry, SeriesSelector, TimeRange } from "@mon/store";
+import type { MemoryAccount } from "@mon/store/internal";
 import { checksumPart, noInstance, partLabel, wholeSeriesOf } from "@mon/store/internal";
 import { countSeries, tsdbStatus } from "../usage/tsdb-status.ts";
 import { type Answer, type Call, type Endpoint, truncated } from "./endpoint.ts";
@@ -23,6 +24,25 @@ const tsdbLimitMax = 10_000;
 /** Selects float series, and the one part that stands for each native histogram. */
 const onlyListed: Matcher = { label: partLabel, type: "=~", value: `|${checksumPart}` };
 
+/** The approximate memory of an entry of a set or a map with its strings, without their text. */
+const entryBytes = 96;
+
+/** Values that count against the memory of queries, with their copy in the response. */
+class HeldValues extends Set<string> {
+  readonly #memory: MemoryAccount;
+
+  constructor(memory: MemoryAccount) {
+    super();
+    this.#memory = memory;
+  }
+
+  override add(value: string): this {
+    const { size } = this;
+    if (super.add(value).size > size) this.#memory.hold(entryBytes + 2 * value.length);
+    return this;
+  }
+}
+
 /** What each endpoint does, by the name of its route. */
 export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer>>> = {
   query: (call) => answerQuery(call, call.parameters.time("time", call.deps.clock.now())),
@@ -42,10 +62,14 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
       throw new ApiError("bad_data", "no match[] parameter provided");
     const limit = call.parameters.limit();
     const found = new Map<string, string>();
+    const memory = call.attempt.query.newMeter();
     await visitHosts(call, ({ hostId, series }) => {
       for (const one of series) {
         const labels = hostLabels(hostId, one);
-        if (!found.has(labels.key)) found.set(labels.key, labels.toJsonText());
+        if (found.has(labels.key)) continue;
+        // The labels are held as a key, as JSON, and in the response.
+        memory.hold(entryBytes + 3 * labels.key.length);
+        found.set(labels.key, labels.toJsonText());
       }
       return found.size <= limit;
     });
@@ -58,7 +82,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
 
   async labels(call) {
     const names = new Set<string>();
-    for await (const { labelNames } of eachMetric(call)) {
+    for await (const { labelNames } of eachMetric(call, "", { isForLabelNames: true })) {
       for (const name of ["__name__", "instance", ...labelNames]) names.add(name);
     }
     names.delete(partLabel);
@@ -67,7 +91,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
 
   async labelValues(call) {
     const label = unescapedName(call.key);
-    const values = new Set<string>();
+    const values = new HeldValues(call.attempt.query.newMeter());
     const isIndexed = await (label === "instance"
       ? addInstances(call, values)
       : addIndexed(call, label, values));
@@ -126,7 +150,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
   },
 
   /** Takes the parameters of Prometheus and those of VictoriaMetrics. */
-  async tsdbStatus({ deps, parameters, signal, missing }) {
+  async tsdbStatus({ deps, parameters, attempt, signal, missing }) {
     const limit = parameters.integer("limit", parameters.integer("topN", 10));
     if (limit < 1 || limit > tsdbLimitMax)
       throw new ApiError(
@@ -137,7 +161,13 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     const range = dayOf(parameters);
     const view = deps.source.view();
     const selectors = parseSelectors(parameters.texts("match[]"));
-    const counts = await countSeries(view, { selectors, range, nowMs, signal });
+    const counts = await countSeries(view, {
+      selectors,
+      range,
+      nowMs,
+      signal,
+      memory: attempt.query.newMeter(),
+    });
     for (const reason of view.missing) missing.add(reason);
     const { startMs, endMs } = range ?? {
       startMs: nowMs - (deps.longestRetentionMs?.() ?? nowMs),
@@ -315,10 +345,10 @@ async function visitHosts(
  *
  * @param name - restricts them to one metric, unless it is empty
  */
-async function* eachMetric(call: Call, name = "") {
+async function* eachMetric(call: Call, name = "", hints: Pick<SeriesSelector, "isForLabelNames"> = {}) {
   const named: Matcher[] = name === "" ? [] : [{ label: "__name__", type: "=", value: name }];
   const view = call.deps.source.view();
   for (const selector of selectorsOf(call))
-    yield* await view.metrics({ ...selector, matchers: [...selector.matchers, ...named] });
+    yield* await view.metrics({ ...selector, ...hints, matchers: [...selector.matchers, ...named] });
   for (const reason of view.missing) call.missing.add(reason);
 }

@@ -5,6 +5,7 @@ import type { Matcher, Series, TimeRange } from "@mon/store";
 import {
   isPastRuleHost,
   LabelTally,
+  type MemoryAccount,
   partLabel,
   type QueryShortcuts,
   type SeriesLister,
@@ -19,6 +20,7 @@ export interface CountRequest {
   readonly range: TimeRange | undefined;
   readonly nowMs: number;
   readonly signal: AbortSignal;
+  readonly memory?: MemoryAccount;
 }
 
 /** Rules may still be writing under the ids of the last hour for this long. */
@@ -30,14 +32,15 @@ const handOverMs = 300_000;
  */
 export async function countSeries(
   view: SeriesLister & QueryShortcuts,
-  { selectors, range, nowMs, signal }: CountRequest,
+  { selectors, range, nowMs, signal, memory }: CountRequest,
 ): Promise<LabelTally> {
   const selection = new SeriesSelection(selectors);
   const scope = { signal, ...(range && { range }) };
-  const indexed = selectors.length === 0 && range === undefined ? await view.labelCounts(signal) : undefined;
+  const indexed =
+    selectors.length === 0 && range === undefined ? await view.labelCounts(signal, memory) : undefined;
   // The index counts each part of a native histogram.
   const counts = indexed?.tally.byLabel.has(partLabel) ? undefined : indexed;
-  const tally = counts?.tally ?? new LabelTally();
+  const tally = counts?.tally ?? new LabelTally(memory);
   const otherHostIds = new Set(counts?.otherHostIds);
   const places = new InstancePlaces();
   const isCounted = (hostId: string, series: Series): boolean =>
@@ -53,6 +56,7 @@ export async function countSeries(
       if (isCounted(hostId, one)) tally.addSeries(hostId, one);
       else {
         const labels = hostLabels(hostId, one);
+        memory?.hold(2 * labels.byteSize);
         doubtful.set(labels.key, { hostId, series: one, labels });
       }
     }

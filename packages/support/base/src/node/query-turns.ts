@@ -13,6 +13,8 @@ export interface QueryTurnOptions {
   readonly weight?: number;
   /** Called once, when the query has used {@link shortTurnsMax} turns. */
   readonly onLong?: () => void;
+  /** Called once, when the query has used a whole quantum. */
+  readonly onQuantum?: () => void;
 }
 
 export interface QueryTurnsDeps {
@@ -95,6 +97,7 @@ export class QueryTurns {
     const becomesLong = query.longRank === undefined && query.turns >= shortTurnsMax;
     if (becomesLong || query.turns >= (quanta + 1) * turnsPerQuantum) query.longRank = ++this.#lastRank;
     if (becomesLong) query.onLong?.();
+    if (quanta === 0 && query.turns >= turnsPerQuantum) query.onQuantum?.();
     return query.isRule ? ranks.rule : (query.longRank ?? ranks.short);
   }
 

@@ -1,0 +1,168 @@
+import { type Fragment, fragmentFromSamples, type Matcher, type SeriesSelector } from "@mon/store";
+import { allTime, LabelTally, meteredReads, textOf } from "@mon/store/internal";
+import { describe, expect, it, vi } from "vitest";
+import { GenerationIndex } from "../src/head/generation-index.ts";
+import { StoredHosts } from "../src/hosts/stored-hosts.ts";
+import type { LevelStore } from "../src/index.ts";
+import { collect } from "./contents.ts";
+import { openStore, retireAtOnce, t0, temporaryDirectory } from "./directory.ts";
+
+const hourMs = 3_600_000;
+const is = (label: string, value: string): Matcher => ({ label, type: "=", value });
+
+function device(number: number, timestampMs = t0, instance = `device-${number}`): Fragment {
+  const labels = { instance, site: `site-${number % 7}` };
+  const samples = ["battery", "signal"].map((name) => ({ name, labels, value: number }));
+  return fragmentFromSamples(`device-${number}`, timestampMs, samples);
+}
+
+const devices = (count: number): Fragment[] => Array.from({ length: count }, (_, number) => device(number));
+
+function accountOf(bytesMax = Number.POSITIVE_INFINITY) {
+  const account = {
+    held: 0,
+    peak: 0,
+    hold(bytes: number): void {
+      if (account.held + bytes > bytesMax) throw new Error("too large");
+      account.held += bytes;
+      account.peak = Math.max(account.peak, account.held);
+    },
+    release(bytes: number): void {
+      account.held -= bytes;
+    },
+    [Symbol.dispose]() {},
+  };
+  return account;
+}
+
+describe.each(["head", "segments"])("many small hosts in the %s", (where) => {
+  const count = 5_000;
+  async function filled(...further: Fragment[]): Promise<LevelStore> {
+    const store = await openStore(await temporaryDirectory());
+    await store.write([...devices(count), ...further]);
+    if (where === "segments") await store.pack(allTime.endMs);
+    return store;
+  }
+
+  it("are read in order, and each is charged to the query", async () => {
+    const store = await filled();
+    using added = vi.spyOn(GenerationIndex.prototype, "add");
+    const memory = accountOf();
+    const read: string[] = [];
+    for await (const { hostId, runs, release } of store.select({
+      range: allTime,
+      matchers: [is("__name__", "signal")],
+      memory,
+    })) {
+      read.push(`${hostId} ${runs.map(({ series, values }) => `${textOf(series, "instance")} ${values}`)}`);
+      release?.();
+    }
+    expect(read).toEqual(Array.from({ length: count }, (_, n) => `device-${n} device-${n} ${n}`).sort());
+    expect(memory.peak / count).toBeGreaterThan(100);
+    expect(memory.peak / count).toBeLessThan(300);
+    expect(memory.held).toBe(0);
+    const index = added.mock.contexts[0] as GenerationIndex | undefined;
+    expect((index?.memoryBytes ?? 0) / count).toBeLessThan(180);
+  });
+
+  it("are refused before the first result, also for a reader without an account", async () => {
+    const reads = meteredReads(await filled(), () => accountOf(50 * count));
+    await expect(reads.select({ range: allTime })[Symbol.asyncIterator]().next()).rejects.toThrow(
+      "too large",
+    );
+    await expect(collect(reads.series({ range: allTime }))).rejects.toThrow("too large");
+    await expect(reads.targets({ range: allTime })).rejects.toThrow("too large");
+    await expect(reads.targets({})).rejects.toThrow("too large");
+  });
+
+  it("list only the targets whose instance is shared", async () => {
+    const unlabelled = fragmentFromSamples("bare", t0, [{ name: "battery", value: 1 }]);
+    const store = await filled(device(count, t0, "device-7"), device(count + 1, t0, "bare"), unlabelled);
+    const [first] = await collect(store.select({ range: allTime }));
+    expect(first!.sharedTargets!.map(({ hostId }) => hostId).sort()).toEqual([
+      "bare",
+      `device-${count}`,
+      `device-${count + 1}`,
+      "device-7",
+    ]);
+    expect(first!.targets).toHaveLength(count + 3);
+  });
+});
+
+describe.each([
+  ["in memory", {}],
+  ["evicted", { hostIdleMs: 1 }],
+  ["with retired series", { ...retireAtOnce, retireSilentMs: hourMs / 2 }],
+])("lists without a range, of hosts %s,", (state, options) => {
+  async function filled(): Promise<LevelStore> {
+    let nowMs = t0 + hourMs;
+    const store = await openStore(await temporaryDirectory(), { now: () => nowMs, options });
+    const ended = (hostId: string, labels: Record<string, string>) =>
+      fragmentFromSamples(hostId, t0 - hourMs, [{ name: "ended", labels, value: 1 }]);
+    await store.write([
+      ended("device-1", { instance: "device-1", pod: "a" }),
+      ended("device-2", { instance: "device-2:80", host: "b" }),
+      // The series of these two hosts are one in PromQL.
+      ended("device-3", { instance: "shared" }),
+      ended("device-4", { instance: "shared" }),
+      ...devices(300),
+    ]);
+    await store.pack(allTime.endMs);
+    nowMs += 1_000;
+    await store.pack(allTime.endMs);
+    if (state === "with retired series") expect((await store.stats()).retiredSeries).toBe(4);
+    return store;
+  }
+
+  const selectors: SeriesSelector[] = [
+    {},
+    { matchers: [is("site", "site-2")] },
+    { matchers: [is("__name__", "ended")] },
+  ];
+  const sorted = (texts: Iterable<string>): string[] => [...new Set(texts)].sort();
+
+  it("equal those of the listed series, and read no host back", async () => {
+    const store = await filled();
+    for (const selector of selectors) {
+      const all = (await collect(store.series(selector))).flatMap(({ hostId, series }) =>
+        series.map((one) => ({ hostId, ...one })),
+      );
+      using readBack = vi.spyOn(StoredHosts.prototype, "read");
+      const targetOf = ({ hostId, labels }: Pick<(typeof all)[0], "hostId" | "labels">) =>
+        `${hostId} ${textOf({ name: "", labels }, "instance")}`;
+      expect(sorted((await store.targets(selector))!.map(targetOf))).toEqual(sorted(all.map(targetOf)));
+      for (const label of ["__name__", "site", "pod"])
+        expect(sorted((await store.labelValues(label, selector))!)).toEqual(
+          sorted(all.map((one) => textOf(one, label)).filter((value) => value !== "")),
+        );
+      expect(readBack).not.toHaveBeenCalled();
+      const metrics = await store.metrics({ ...selector, isForLabelNames: true });
+      expect(sorted(metrics.flatMap(({ labelNames }) => labelNames))).toEqual(
+        sorted(all.flatMap(({ labels }) => labels.map(({ name }) => name))),
+      );
+    }
+  });
+
+  it("count each series once, and leave out a host whose instance another has", async () => {
+    const store = await filled();
+    const { tally, otherHostIds } = await store.labelCounts();
+    const expected = new LabelTally();
+    for await (const { hostId, series } of store.series({}))
+      for (const one of otherHostIds.includes(hostId) ? [] : series) expected.addSeries(hostId, one);
+    expect([tally.series, tally.byLabel]).toEqual([expected.series, expected.byLabel]);
+    expect(otherHostIds).toEqual([expect.stringMatching(/^device-[34]$/)]);
+    await expect(store.labelCounts(undefined, accountOf(10_000))).rejects.toThrow("too large");
+  });
+});
+
+it("prefers the indexes to the last values while many recent hosts are evicted", async () => {
+  let nowMs = t0;
+  const store = await openStore(await temporaryDirectory(), { now: () => nowMs, options: { hostIdleMs: 1 } });
+  await store.write(devices(300));
+  expect(store.isLatestCostly).toBe(false);
+  nowMs += 1_000;
+  await store.pack(allTime.endMs);
+  expect(store.isLatestCostly).toBe(true);
+  nowMs += hourMs;
+  expect(store.isLatestCostly).toBe(false);
+});
