@@ -71,6 +71,9 @@ class RangeQuery {
   #samplesRead = 0;
   #conflicts = 0;
   #ageMs = 0;
+  /** The slices of small hosts, which share a batch. */
+  #batch: SeriesSlice[] = [];
+  #batchBytes = 0;
   readonly #missing = new Set<string>();
 
   constructor(store: Querier, plan: RangePlan, limits: QueryLimits, budget: YieldBudget) {
@@ -91,6 +94,7 @@ class RangeQuery {
         yield* this.#finish(pass);
         pass = undefined;
       }
+      if (this.#batch.length > 0) yield this.#takeBatch();
       this.#budget.assertNotCancelled();
     } catch (error) {
       throw this.#budget.errorFrom(error);
@@ -119,7 +123,10 @@ class RangeQuery {
       if (isHistogramPart(run.series)) continue;
       for (const part of splitRun(run)) {
         pass.add(part);
-        if (pass.buffered >= this.#limits.bufferedValuesMax) yield* this.#yieldBatches(pass);
+        if (pass.buffered >= this.#limits.bufferedValuesMax) {
+          yield* this.#yieldBatches(pass);
+          if (this.#batch.length > 0) yield this.#takeBatch();
+        }
         if (this.#budget.isSpent(part.values.length + workPerSeries)) await this.#budget.breathe();
       }
     }
@@ -138,12 +145,22 @@ class RangeQuery {
   }
 
   async *#yieldBatches(pass: SeriesPass): AsyncGenerator<SeriesSlice[], void, void> {
-    for (const batch of pass.take(this.#limits.batchBytesMax)) {
-      yield batch;
+    const { batchBytesMax } = this.#limits;
+    for (const { slices, bytes } of pass.take(batchBytesMax)) {
+      if (this.#batch.length > 0 && this.#batchBytes + bytes > batchBytesMax) yield this.#takeBatch();
+      for (const slice of slices) this.#batch.push(slice);
+      this.#batchBytes += bytes;
+      if (2 * this.#batchBytes >= batchBytesMax) yield this.#takeBatch();
       let values = 0;
-      for (const slice of batch) values += slice.values.length;
+      for (const slice of slices) values += slice.values.length;
       if (this.#budget.isSpent(workPerValue * values)) await this.#budget.breathe();
     }
+  }
+
+  #takeBatch(): SeriesSlice[] {
+    const batch = this.#batch;
+    [this.#batch, this.#batchBytes] = [[], 0];
+    return batch;
   }
 
   #note({ conflicts = 0, ageMs = 0, missing }: HostRuns): void {

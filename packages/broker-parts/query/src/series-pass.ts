@@ -78,7 +78,9 @@ export class SeriesPass {
    * Yields all buffered values, in order of series key, in batches of about `batchBytesMax`. A value counts as 16 bytes, and a
    * character of a series' name and labels as 1.
    */
-  *take(batchBytesMax: number): Generator<SeriesSlice[], void, void> {
+  *take(
+    batchBytesMax: number,
+  ): Generator<{ readonly slices: SeriesSlice[]; readonly bytes: number }, void, void> {
     let batch: SeriesSlice[] = [];
     let room = batchBytesMax;
     const filled = [...this.#states.values()].filter(({ buffer }) => buffer.length > 0);
@@ -86,7 +88,7 @@ export class SeriesPass {
       while (buffer.length > 0) {
         const fitting = Math.floor((room - buffer.identitySize) / valueBytes);
         if (fitting < 1 && batch.length > 0) {
-          yield batch;
+          yield { slices: batch, bytes: batchBytesMax - room };
           batch = [];
           room = batchBytesMax;
           continue;
@@ -97,6 +99,6 @@ export class SeriesPass {
         room -= buffer.identitySize + slice.values.length * valueBytes;
       }
     }
-    if (batch.length > 0) yield batch;
+    if (batch.length > 0) yield { slices: batch, bytes: batchBytesMax - room };
   }
 }

@@ -115,6 +115,11 @@ describe("an answer", () => {
     ]);
   });
 
+  it("puts small hosts into one batch", async () => {
+    const { batches } = await answerOf(new SlicedSource([stored("a", "m", 10), stored("b", "m", 10)]), range);
+    expect(batches.map((batch) => batch.map(({ hostId }) => hostId))).toEqual([["a", "b"]]);
+  });
+
   it("counts the series' names and labels in the size of a batch", async () => {
     const labels = [{ name: "path", value: "x".repeat(1_000) }];
     const source = new SlicedSource(["a", "b", "c", "d"].map((name) => stored("a", name, 1, labels)));
