@@ -1,4 +1,5 @@
 import { blockMs, blockStart, type Kind, type TimeRange } from "@mon/store";
+import { allTime } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { blockEnd } from "../host-blocks.ts";
 import type { Samples } from "../segments/page.ts";
@@ -79,18 +80,28 @@ export class SelectedHost implements HostInHead {
     );
   }
 
-  /** Counts the samples of each series in a range, repeats included. */
-  count(range: TimeRange): number[] {
-    return countIn(this.#rowsIn(range), this.#selection);
-  }
-
-  /** Returns the timestamps in a range at which any of the series may have a sample. */
-  timestamps(range: TimeRange): number[] {
-    return this.#rowsIn(range)
-      .flatMap(({ timestampMs, columns }) =>
-        columns === undefined ? timestampMs : [...columns.timestampsMs],
-      )
-      .sort((a, b) => a - b);
+  /**
+   * Counts the samples of each series in some ranges, repeats included.
+   *
+   * @returns also the timestamps at which any of the series may have a sample, in no order
+   */
+  count(ranges: readonly TimeRange[]): { readonly counts: number[][]; readonly timestampsMs: number[] } {
+    const rows = this.#rowsIn(allTime);
+    const timestampsMs: number[] = [];
+    let [firstMs, lastMs] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY];
+    for (const { timestampMs, columns } of rows) {
+      if (columns === undefined) timestampsMs.push(timestampMs);
+      else for (const each of columns.timestampsMs) timestampsMs.push(each);
+      firstMs = Math.min(firstMs, timestampMs);
+      lastMs = Math.max(lastMs, timestampsMs.at(-1)!);
+    }
+    const ofAll = countIn(rows, this.#selection);
+    const counts = ranges.map((range) => {
+      if (range.startMs <= firstMs && range.endMs >= lastMs) return ofAll;
+      const isOutside = range.endMs < firstMs || range.startMs > lastMs;
+      return countIn(isOutside ? [] : this.#rowsIn(range), this.#selection);
+    });
+    return { counts, timestampsMs };
   }
 
   /** Lists the blocks that have samples of a range, ascending. */

@@ -31,6 +31,8 @@ import { SeriesReader } from "./series-reader.ts";
 const journalSampleBytes = 8;
 /** The series that are counted between two turns of the event loop. */
 const seriesPerTurn = 5_000;
+/** A host costs as much as this many series. */
+const seriesPerHost = 8;
 
 /**
  * Implements `UsageReader.usage` from the indexes of the segments and the head. For the recent samples it also reads the headers of the
@@ -92,21 +94,26 @@ class UsageTally {
     let counted = 0;
     for (const host of search.hosts()) {
       const tally = this.#hostOf(host.hostId);
-      const series = await this.#withoutDeleted(search, host, signal);
+      const all = search.seriesOf(host);
+      const series = all.some(mayBeDeleted) ? await this.#withoutDeleted(search, host, all, signal) : all;
       this.#addIndexes(search, tally, host, series);
       const current = series.filter(({ extents }) => extents.some((extent) => overlaps(extent, recent)));
-      const counts = new Map<TimeSet, number>();
-      for await (const { found, sets } of reader.timeSets({ host, series: () => current })) {
-        for (const set of sets) {
-          if (!counts.has(set)) counts.set(set, tally.times.add(set.timestampsMs));
-          this.#rowOf(tally, found).recentSamples += counts.get(set)!;
-        }
-      }
-      counted += series.length;
+      if (current.length > 0) await this.#addRecent(tally, reader.timeSets({ host, series: () => current }));
+      counted += seriesPerHost + series.length;
       if (counted < seriesPerTurn) continue;
       counted = 0;
       await nextQueryTurn();
       signal?.throwIfAborted();
+    }
+  }
+
+  async #addRecent(tally: HostTally, series: ReturnType<SeriesReader["timeSets"]>): Promise<void> {
+    const counts = new Map<TimeSet, number>();
+    for await (const { found, sets } of series) {
+      for (const set of sets) {
+        if (!counts.has(set)) counts.set(set, tally.times.add(set.timestampsMs));
+        this.#rowOf(tally, found).recentSamples += counts.get(set)!;
+      }
     }
   }
 
@@ -134,8 +141,12 @@ class UsageTally {
   }
 
   /** Where tombstones cover a part of an hour, only the headers of the pages show whether a series has samples left. */
-  async #withoutDeleted(search: Search, host: FoundHost, signal?: AbortSignal): Promise<FoundSeries[]> {
-    const all = search.seriesOf(host);
+  async #withoutDeleted(
+    search: Search,
+    host: FoundHost,
+    all: readonly FoundSeries[],
+    signal?: AbortSignal,
+  ): Promise<FoundSeries[]> {
     const series = all.filter((one) => !mayBeDeleted(one));
     const reader = new SeriesReader(this.#periods.all, search.missing, signal);
     for await (const { found, sets } of reader.timeSets({ host, series: () => all.filter(mayBeDeleted) }))
@@ -148,15 +159,15 @@ class UsageTally {
     const counts = heads
       .filter((head) => head instanceof SelectedHost)
       .map((head) => {
-        tally.times.add(head.timestamps(recent));
-        const timestampsMs = Float64Array.from(head.timestamps(all)).sort();
+        const { counts, timestampsMs } = head.count([all, today, yesterday, recent]);
+        tally.times.add(timestampsMs);
         return {
-          firstMs: timestampsMs[0]!,
-          lastMs: timestampsMs.at(-1)!,
-          all: head.count(all),
-          today: head.count(today),
-          yesterday: head.count(yesterday),
-          recent: head.count(recent),
+          firstMs: timestampsMs.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY),
+          lastMs: timestampsMs.reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY),
+          all: counts[0]!,
+          today: counts[1]!,
+          yesterday: counts[2]!,
+          recent: counts[3]!,
         };
       });
     for (const found of series) {

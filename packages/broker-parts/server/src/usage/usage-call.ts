@@ -24,6 +24,8 @@ export interface UsageStores {
 const limits = { default: 10, max: 10_000, reasons: 20 } as const;
 /** The number of series added up before yielding to the event loop. */
 const seriesPerTurn = 5_000;
+/** A host costs as much as this many series. */
+const seriesPerHost = 8;
 
 /** Answers `UsageService.GetUsage`. */
 export async function getUsage(
@@ -60,7 +62,7 @@ export async function getUsage(
           for (const reason of copies.flatMap((copy) => copy.missing))
             if (missing.size < limits.reasons) missing.add(reason);
           into.addHost(copies, copiesMax);
-          added += copies[0]!.series.length;
+          added += seriesPerHost + copies[0]!.series.length;
           if (added < seriesPerTurn) continue;
           added = 0;
           await nextQueryTurn(signal);
@@ -98,6 +100,10 @@ export async function getUsage(
 
 /** Merges lists that are sorted by host id, and yields the entries of all lists for each host. */
 async function* byHost(lists: readonly AsyncIterable<HostUsage>[]): AsyncGenerator<HostUsage[]> {
+  if (lists.length === 1) {
+    for await (const host of lists[0]!) yield [host];
+    return;
+  }
   const cursors = lists.map((list) => ({
     iterator: list[Symbol.asyncIterator](),
     head: undefined as HostUsage | undefined,
