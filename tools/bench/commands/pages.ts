@@ -5,29 +5,29 @@ import { filled, type Step, type Subject, stepTimeoutMs } from "./step.ts";
 
 /** Pages to which no link leads, or which show nothing without a parameter. */
 const withParameters = ["/hosts/$host", "/explore?expr=sum by ($label) ($metric)", "/changes"];
-/** More links than this below one path are items, such as hosts or rules, and only the first is followed. */
-const tabsMax = 8;
 /** A page has loaded when it has had no new request for this long. */
 const quietMs = 1_200;
 
 /** Yields a step for each page of the console. It finds them by following the links of the pages that have run. */
 export function* pageSteps(subject: Subject, visitor: Visitor): Generator<Step> {
   const paths = new Set([...SECTIONS.map(pathOfSection), ...withParameters]);
-  /** The paths whose items are covered. */
-  const listed = new Set(["/hosts"]);
+  const kinds = new Set([...paths].map(kindOf));
   for (const path of paths) {
     const run = async (): Promise<number> => {
       const { ms, links } = await visit(visitor, subject.httpUrl, filled(path, subject));
-      for (const [parent, siblings] of Map.groupBy(links, (link) => link.replace(/\/[^/]*$/, ""))) {
-        const areItems = parent !== "" && siblings.length > tabsMax;
-        if (!listed.has(parent))
-          for (const link of areItems ? siblings.slice(0, 1) : siblings) paths.add(link);
-        if (areItems) listed.add(parent);
+      for (const link of links) {
+        if (!kinds.has(kindOf(link))) paths.add(link);
+        kinds.add(kindOf(link));
       }
       return ms;
     };
-    yield { name: `#${path}`, run };
+    yield { name: `#${path.includes("$") ? path : kindOf(path)}`, run };
   }
+}
+
+/** Replaces the id of a host, an alert or a rule with `*`, so that one page of each kind is timed. */
+function kindOf(path: string): string {
+  return path.replace(/^(\/hosts\/|\/alerts\/(?=[0-9a-f]+$)|\/alerts\/rules\/(?=.*\/)).+/, "$1*");
 }
 
 /** Opens a page in a new window. Its time ends with its last response, not counting streams and requests that it repeats. */
