@@ -106,8 +106,8 @@ export class MemoryRuleStore implements RuleStore {
     this.#options = options;
   }
 
-  async query(query: string, atMs: number): Promise<RuleAnswer> {
-    return { ...(await queryVector(this, query, atMs, this.#options)), missing: [] };
+  async query(query: string, atMs: number, parsed?: QueryOptions["parsed"]): Promise<RuleAnswer> {
+    return { ...(await queryVector(this, query, atMs, { ...this.#options, parsed })), missing: [] };
   }
 
   /** Resolves at once. @throws as {@link add} */

@@ -47,7 +47,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     isRestoring: () => storage.storeNode.backups.isRestoring(),
     series: () => openSeries(source),
     ruleSeries: () => openRuleSeries(storage.source),
-    evaluate: (stored, query, atMs) => evaluateRule(queries.deps, stored, query, atMs),
+    evaluate: (...query) => evaluateRule(queries.deps, ...query),
     queryLimits: queries.deps,
     pageUrl: () => pageUrl(context, portNames),
     hostStates: () => hosts.node.watch.upByKey(),

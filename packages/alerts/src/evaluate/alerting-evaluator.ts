@@ -321,7 +321,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   }
 
   async #query(readMs: number, atMs: number): Promise<Result> {
-    const { samples, missing, hasData, cost } = await this.deps.store.query(this.rule.query, readMs);
+    const { samples, missing, hasData, cost } = await this.queryAt(readMs);
     this.noteCost(cost);
     const findings: Finding[] = [];
     for (const [i, sample] of samples.entries()) {

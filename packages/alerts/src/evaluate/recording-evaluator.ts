@@ -26,7 +26,7 @@ export class RecordingEvaluator extends RuleEvaluator<RecordingRule> {
   }
 
   protected override async run(_atMs: number, readMs: number): Promise<readonly string[]> {
-    const { samples, missing, cost } = await this.deps.store.query(this.rule.query, readMs);
+    const { samples, missing, cost } = await this.queryAt(readMs);
     this.noteCost(cost);
     this.assertNotHeld();
     // A partial result, such as a sum over only some hosts, is not recorded, because it would never be corrected.

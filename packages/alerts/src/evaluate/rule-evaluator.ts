@@ -1,4 +1,4 @@
-import type { Labels } from "@mon/promql";
+import { type Expression, type Labels, parse } from "@mon/promql";
 import type { Rule } from "../rules/rule.ts";
 import type { TemplateSettings } from "../template/alert-template.ts";
 import { type Alert, asHeld, noAlerts } from "./alert.ts";
@@ -73,6 +73,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   protected readonly limit: number;
   protected readonly deps: RuleEvaluatorDeps;
   protected readonly written: WrittenSeries;
+  #parsed: Expression | undefined;
   #waitReason: string | undefined;
   #costs: readonly NonNullable<RuleAnswer["cost"]>[] = [];
   /** The status without alerts and without a hold, which is that of most rules most of the time. */
@@ -168,6 +169,13 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
 
   /** Evaluates the rule, and returns descriptions of the data that could not be read. `readMs` includes the query offset. */
   protected abstract run(atMs: number, readMs: number): Promise<readonly string[]>;
+
+  /** Evaluates the rule's query. */
+  protected async queryAt(readMs: number): Promise<RuleAnswer> {
+    const { query } = this.rule;
+    this.#parsed ??= parse(query, { stepMs: 0, rangeMs: 0 });
+    return await this.deps.store.query(query, readMs, this.#parsed);
+  }
 
   /** Notes the cost of the rule's query in an evaluation. */
   protected noteCost(cost: RuleAnswer["cost"]): void {

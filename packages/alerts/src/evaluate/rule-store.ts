@@ -23,8 +23,12 @@ export interface RuleAnswer {
 
 /** The storage that rules query and write to. */
 export interface RuleStore extends Pick<SeriesSource, "select"> {
-  /** Evaluates an instant query. Implementations can use {@link queryVector}. */
-  query(query: string, atMs: number): Promise<RuleAnswer>;
+  /**
+   * Evaluates an instant query. Implementations can use {@link queryVector}.
+   *
+   * @param parsed - the option of that name, which saves parsing the query; it may be ignored
+   */
+  query(query: string, atMs: number, parsed?: QueryOptions["parsed"]): Promise<RuleAnswer>;
   /** Stores samples, and resolves once queries can read them. It rejects if they cannot be stored. */
   write(samples: readonly RuleSample[], timestampMs: number): Promise<void>;
   /** Returns the labels under which {@link write} stores a series. Default: the same ones. */

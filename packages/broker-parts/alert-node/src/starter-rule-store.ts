@@ -1,6 +1,6 @@
 import type { RuleAnswer, RuleSample, RuleStore } from "@mon/alerts";
 import type { Clock } from "@mon/base/internal";
-import type { SelectRequest, SeriesSamples } from "@mon/promql";
+import type { Expression, SelectRequest, SeriesSamples } from "@mon/promql";
 import type { OwnMetrics } from "./own-metrics.ts";
 
 /** The dependencies of a {@link StarterRuleStore}. */
@@ -30,10 +30,10 @@ export class StarterRuleStore implements RuleStore {
     this.#deps = deps;
   }
 
-  async query(query: string, atMs: number): Promise<RuleAnswer> {
+  async query(query: string, atMs: number, parsed?: Expression): Promise<RuleAnswer> {
     const { metrics, clock } = this.#deps;
     await metrics.sample(atMs, clock.now());
-    return await metrics.store.query(query, atMs);
+    return await metrics.store.query(query, atMs, parsed);
   }
 
   async *select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {

@@ -2,7 +2,7 @@ import type { RuleAnswer, RuleSample, RuleStore } from "@mon/alerts";
 import { alertSeriesNames, queryVector } from "@mon/alerts/internal";
 import { nextQueryTurn } from "@mon/base/node";
 import type { Outcome, PlainReport, PlainSample, ProtocolIntake } from "@mon/intake";
-import type { Labels, SelectRequest, SeriesSamples } from "@mon/promql";
+import type { Expression, Labels, SelectRequest, SeriesSamples } from "@mon/promql";
 import { StoreError } from "@mon/store";
 import { hourlyRuleHostId, noInstance, ruleHostId } from "@mon/store/internal";
 import { QueryQueue } from "./query-queue.ts";
@@ -16,7 +16,7 @@ export interface StoredRuleStoreDeps {
   readonly ruleSeries?: (() => Promise<StoredSeries>) | undefined;
   /** Evaluates an expression within its own limits. By default this thread does, within `samplesMax` and `timeoutMs`. */
   readonly evaluate?:
-    | ((stored: StoredSeries, query: string, atMs: number) => Promise<RuleAnswer>)
+    | ((stored: StoredSeries, query: string, atMs: number, parsed?: Expression) => Promise<RuleAnswer>)
     | undefined;
   /** Returns an equivalent query to evaluate instead. */
   readonly rewrite?: (query: string, atMs: number) => string;
@@ -62,19 +62,22 @@ export class StoredRuleStore implements RuleStore {
     this.#reads = new SharedReads(deps.series, deps.signal);
   }
 
-  async query(query: string, atMs: number): Promise<RuleAnswer> {
-    const answer = await this.#queue.run(() => this.#query(this.#deps.rewrite?.(query, atMs) ?? query, atMs));
+  async query(query: string, atMs: number, parsed?: Expression): Promise<RuleAnswer> {
+    const answer = await this.#queue.run(() => {
+      const rewritten = this.#deps.rewrite?.(query, atMs) ?? query;
+      return this.#query(rewritten, atMs, rewritten === query ? parsed : undefined);
+    });
     if (answer.missing.length > 0) await this.#deps.onPartialResult?.();
     return answer;
   }
 
-  async #query(query: string, atMs: number): Promise<RuleAnswer> {
+  async #query(query: string, atMs: number, parsed: Expression | undefined): Promise<RuleAnswer> {
     const { evaluate, samplesMax, timeoutMs, signal: ended } = this.#deps;
     const stored = await this.#reads.at(atMs);
-    if (evaluate !== undefined) return await evaluate(stored, query, atMs);
+    if (evaluate !== undefined) return await evaluate(stored, query, atMs, parsed);
     const { source, missing } = stored;
     const signal = AbortSignal.any([ended, AbortSignal.timeout(timeoutMs)]);
-    const options = { samplesMax, breathe: () => nextQueryTurn(signal), signal };
+    const options = { samplesMax, breathe: () => nextQueryTurn(signal), signal, parsed };
     const answer = await queryVector(source, query, atMs, options);
     return { ...answer, missing: missing() };
   }

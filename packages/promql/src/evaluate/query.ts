@@ -28,6 +28,8 @@ export interface QueryOptions extends BudgetOptions {
   readonly lookBackMs?: number;
   /** The step of subqueries that do not specify one, in milliseconds. Default one minute. */
   readonly subqueryStepMs?: number;
+  /** For an instant query that is repeated: the result of `parse` for its text, with a step and a range of 0. Default: it is parsed. */
+  readonly parsed?: Expression | undefined;
   /**
    * Is asked before a function of a range vector is evaluated outside a subquery. It may return the result of that call as a query of its
    * own, which it has computed elsewhere, such as on other threads. Default: none.
@@ -91,7 +93,7 @@ export async function queryInstant(
   timeMs: number,
   options: QueryOptions = {},
 ): Promise<QueryResult> {
-  const parsed = parseAt(query, timeMs);
+  const parsed = parseAt(query, timeMs, options.parsed);
   const { expression, grid } = parsed;
   return await evaluate({ ...parsed, source, options }, async (evaluator, budget) => {
     const inner = unwrapped(expression);
@@ -191,10 +193,15 @@ interface ParsedQuery extends Pick<QueryPart, "query" | "at"> {
   readonly grid: QueryGrid;
 }
 
-function parseAt(query: string, at: QueryPart["at"]): ParsedQuery {
+function parseAt(query: string, at: QueryPart["at"], parsed?: Expression): ParsedQuery {
   const isInstant = typeof at === "number";
   const grid = isInstant ? { startMs: at, stepMs: 0, count: 1, requestedEndMs: at } : gridOf(at);
-  return { query, at, grid, expression: parse(query, isInstant ? { stepMs: 0, rangeMs: 0 } : timesOf(at)) };
+  return {
+    query,
+    at,
+    grid,
+    expression: parsed ?? parse(query, isInstant ? { stepMs: 0, rangeMs: 0 } : timesOf(at)),
+  };
 }
 
 interface Run extends ParsedQuery {

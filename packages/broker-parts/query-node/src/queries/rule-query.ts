@@ -1,4 +1,4 @@
-import type { VectorSample } from "@mon/promql";
+import type { Expression, VectorSample } from "@mon/promql";
 import { StoreError } from "@mon/store";
 import { ApiError } from "../api-error.ts";
 import { loadEngine } from "../load-engine.ts";
@@ -19,10 +19,11 @@ export async function evaluateRule(
   stored: StoredSeries,
   text: string,
   atMs: number,
+  parsed?: Expression,
 ): Promise<RuleResult> {
   const { evaluateTask, instantSample } = await loadEngine();
   using query = runner.begin({ api: "rule", text, isRule: true, timeoutMs });
-  const task = { name: "series", input: { query: text, at: atMs } } as const;
+  const task = { name: "series", input: { query: text, at: atMs, parsed } } as const;
   const {
     value,
     series = [],

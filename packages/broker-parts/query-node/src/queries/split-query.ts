@@ -51,6 +51,6 @@ function sourceOf(context: TaskContext, plan: SplitPlan | undefined): DividedSou
   };
 }
 
-function optionsOf({ lookBackMs }: SeriesInput, { options }: TaskContext): QueryOptions {
-  return { ...options, ...(lookBackMs !== undefined && { lookBackMs }) };
+function optionsOf({ lookBackMs, parsed }: SeriesInput, { options }: TaskContext): QueryOptions {
+  return { ...options, parsed, ...(lookBackMs !== undefined && { lookBackMs }) };
 }

@@ -9,7 +9,7 @@ export interface PromqlInput {
   readonly at: number | QueryRange;
 }
 
-export interface SeriesInput extends PromqlInput {
+export interface SeriesInput extends PromqlInput, Pick<QueryOptions, "parsed"> {
   readonly lookBackMs?: number | undefined;
 }
 
