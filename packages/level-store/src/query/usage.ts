@@ -78,6 +78,12 @@ interface HostTally {
   lastChunk?: { readonly list: Buffer; readonly rows: readonly (UsageRow | undefined)[] };
 }
 
+/** What one generation has of a host: its time range, and the samples of each series in each period. */
+interface HeadCounts extends Record<keyof UsagePeriods, readonly number[]> {
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
 class UsageTally {
   readonly #periods: UsagePeriods;
   readonly #shapes = new ShapeNumbers();
@@ -92,27 +98,32 @@ class UsageTally {
     const { recent } = this.#periods;
     const reader = new SeriesReader(recent, search.missing, signal);
     let counted = 0;
+    const breathe = async (): Promise<void> => {
+      counted = 0;
+      await nextQueryTurn();
+      signal?.throwIfAborted();
+    };
     for (const host of search.hosts()) {
       const tally = this.#hostOf(host.hostId);
       const all = search.seriesOf(host);
       const series = all.some(mayBeDeleted) ? await this.#withoutDeleted(search, host, all, signal) : all;
-      this.#addIndexes(search, tally, host, series);
-      const current = series.filter(({ extents }) => extents.some((extent) => overlaps(extent, recent)));
-      if (current.length > 0) await this.#addRecent(tally, reader.timeSets({ host, series: () => current }));
-      counted += seriesPerHost + series.length;
-      if (counted < seriesPerTurn) continue;
-      counted = 0;
-      await nextQueryTurn();
-      signal?.throwIfAborted();
-    }
-  }
-
-  async #addRecent(tally: HostTally, series: ReturnType<SeriesReader["timeSets"]>): Promise<void> {
-    const counts = new Map<TimeSet, number>();
-    for await (const { found, sets } of series) {
-      for (const set of sets) {
-        if (!counts.has(set)) counts.set(set, tally.times.add(set.timestampsMs));
-        this.#rowOf(tally, found).recentSamples += counts.get(set)!;
+      const heads = this.#countHeads(tally, host);
+      const current = new Map<FoundSeries, UsageRow>();
+      counted += seriesPerHost;
+      for (const found of series) {
+        const row = this.#rowOf(tally, found);
+        this.#addIndexes(search, row, found, heads);
+        if (found.extents.some((extent) => overlaps(extent, recent))) current.set(found, row);
+        if (++counted >= seriesPerTurn) await breathe();
+      }
+      if (current.size === 0) continue;
+      const counts = new Map<TimeSet, number>();
+      for await (const { found, sets } of reader.timeSets({ host, series: () => [...current.keys()] })) {
+        for (const set of sets) {
+          if (!counts.has(set)) counts.set(set, tally.times.add(set.timestampsMs));
+          current.get(found)!.recentSamples += counts.get(set)!;
+        }
+        if (++counted >= seriesPerTurn) await breathe();
       }
     }
   }
@@ -154,9 +165,9 @@ class UsageTally {
     return series;
   }
 
-  #addIndexes(search: Search, tally: HostTally, { heads }: FoundHost, series: readonly FoundSeries[]): void {
+  #countHeads(tally: HostTally, { heads }: FoundHost): HeadCounts[] {
     const { all, today, yesterday, recent } = this.#periods;
-    const counts = heads
+    return heads
       .filter((head) => head instanceof SelectedHost)
       .map((head) => {
         const { counts, timestampsMs } = head.count([all, today, yesterday, recent]);
@@ -170,22 +181,23 @@ class UsageTally {
           recent: counts[3]!,
         };
       });
-    for (const found of series) {
-      const row = this.#rowOf(tally, found);
-      for (const extent of found.extents) {
-        const { startMs, endMs } = rangeOf(extent);
-        addPacked(row, search.storedBytesOf(extent), startMs, endMs);
-        row.hasToday ||= overlaps(extent, today);
-        row.hasYesterday ||= overlaps(extent, yesterday);
-      }
-      for (let i = 0; i < found.heads.length; i += 2) {
-        const head = counts[found.heads[i]!]!;
-        const index = found.heads[i + 1]!;
-        addStored(row, journalSampleBytes * head.all[index]!, head.firstMs, head.lastMs);
-        row.recentSamples += head.recent[index]!;
-        row.hasToday ||= head.today[index]! > 0;
-        row.hasYesterday ||= head.yesterday[index]! > 0;
-      }
+  }
+
+  #addIndexes(search: Search, row: UsageRow, found: FoundSeries, heads: readonly HeadCounts[]): void {
+    const { today, yesterday } = this.#periods;
+    for (const extent of found.extents) {
+      const { startMs, endMs } = rangeOf(extent);
+      addPacked(row, search.storedBytesOf(extent), startMs, endMs);
+      row.hasToday ||= overlaps(extent, today);
+      row.hasYesterday ||= overlaps(extent, yesterday);
+    }
+    for (let i = 0; i < found.heads.length; i += 2) {
+      const head = heads[found.heads[i]!]!;
+      const index = found.heads[i + 1]!;
+      addStored(row, journalSampleBytes * head.all[index]!, head.firstMs, head.lastMs);
+      row.recentSamples += head.recent[index]!;
+      row.hasToday ||= head.today[index]! > 0;
+      row.hasYesterday ||= head.yesterday[index]! > 0;
     }
   }
 
