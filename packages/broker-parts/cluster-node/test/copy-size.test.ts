@@ -11,6 +11,7 @@ function estimator(ring?: RingState): { size: CopySize; reads: () => number } {
     return seed / 2_147_483_647;
   };
   const store = {
+    hosts: async () => [],
     async *partitions() {
       for (let i = 0; i < 5_000; i++) yield { hostId: "h", blockStartMs: i };
     },
@@ -34,6 +35,26 @@ it("estimates all partitions from one bounded sample, whatever their order", asy
   const [bytes] = await Promise.all([size.estimate(), size.estimate()]);
   expect(Math.abs(bytes! / 14e6 - 1)).toBeLessThan(0.1);
   expect(reads()).toBe(1_000);
+});
+
+it("ends early where reads are slow, and allows for the large hosts that it has missed", async () => {
+  const hosts = Array.from({ length: 1_000 }, (_, i) => ({
+    hostId: `${i}`,
+    series: i === 999 ? 10_000 : 10,
+  }));
+  let nowMs = 0;
+  const store = {
+    hosts: async () => hosts,
+    async *partitions() {
+      for (const { hostId } of hosts) yield { hostId, blockStartMs: 0 };
+    },
+    async *pieces({ hostId }: { hostId: string }) {
+      nowMs += 100;
+      yield { bytes: new Uint8Array(100 * hosts[Number(hostId)]!.series) };
+    },
+  };
+  const deps = { nodeId: "a", store, ring: () => undefined, random: () => 0.5, monotonicNow: () => nowMs };
+  expect([await new CopySize(deps).estimate(), nowMs]).toEqual([1_999_000, 3_200]);
 });
 
 it("scales the data of a member by the share of the keys that it has copies of", async () => {

@@ -1,9 +1,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type RingState, ringOf } from "@mon/cluster";
-import { type Partition, StoreError } from "@mon/store";
+import { type HostEntry, type HostsRequest, type Partition, StoreError } from "@mon/store";
 
 /** The store whose data would be copied. */
 interface SampledStore {
+  hosts(request: HostsRequest): Promise<readonly Pick<HostEntry, "hostId" | "series">[]>;
   partitions(): AsyncIterable<Partition>;
   pieces(partition: Partition): AsyncIterable<{ readonly bytes: Uint8Array }>;
 }
@@ -17,14 +18,16 @@ export interface CopySizeDeps {
   readonly monotonicNow: () => number;
 }
 
-/** The sample ends at this many partitions. It ends earlier at this many bytes, once it has the minimum. */
-const sampleLimits = { partitionsMin: 32, partitionsMax: 1_000, bytes: 16 * 2 ** 20 } as const;
+/** The sample ends at this many partitions. It ends earlier at this many bytes or after this time, once it has the minimum. */
+const sampleLimits = { partitionsMin: 32, partitionsMax: 1_000, bytes: 16 * 2 ** 20, ms: 500 } as const;
+const hostsPerPage = 10_000;
 const cacheMs = 300_000;
 const keySpace = 2 ** 32;
 
 /**
  * Estimates the bytes that one copy of all data takes in a hand-over. The size on disk is no measure of that, because a partition travels
  * with its own series list, which a segment stores once for all. So it encodes a random sample of this broker's partitions as a hand-over does.
+ * Hosts differ in size by orders of magnitude, so each partition is weighted by the number of its host's series.
  */
 export class CopySize {
   readonly #deps: CopySizeDeps;
@@ -58,29 +61,47 @@ export class CopySize {
   async #estimate(ring: RingState | undefined): Promise<number | undefined> {
     const share = ring === undefined ? 1 : heldShare(ring, this.#deps.nodeId);
     if (share === 0) return undefined;
-    const { sample, total } = await this.#sample();
+    const { monotonicNow } = this.#deps;
+    const weightOf = await this.#weights();
+    const { sample, totalWeight } = await this.#sample(weightOf);
+    const endMs = monotonicNow() + sampleLimits.ms;
     let bytes = 0;
-    let read = 0;
-    for (const partition of sample) {
-      if (read >= sampleLimits.partitionsMin && bytes >= sampleLimits.bytes) break;
+    let weight = 0;
+    for (const [read, partition] of sample.entries()) {
+      if (read >= sampleLimits.partitionsMin && (bytes >= sampleLimits.bytes || monotonicNow() >= endMs))
+        break;
       bytes += await this.#bytesOf(partition);
-      read++;
+      weight += weightOf(partition);
       await nextTurn();
     }
-    return read === 0 ? 0 : Math.round((bytes / read) * (total / share));
+    return weight === 0 ? 0 : Math.round((bytes / weight) * (totalWeight / share));
+  }
+
+  async #weights(): Promise<(partition: Partition) => number> {
+    const series = new Map<string, number>();
+    for (let cursor = {}; ; await nextTurn()) {
+      const page = await this.#deps.store.hosts({ ...cursor, limit: hostsPerPage });
+      for (const host of page) series.set(host.hostId, host.series);
+      if (page.length < hostsPerPage) return ({ hostId }) => series.get(hostId) || 1;
+      cursor = { after: page.at(-1)!.hostId };
+    }
   }
 
   /** Draws partitions uniformly and in random order: an inside-out Fisher-Yates shuffle that keeps only its first places. */
-  async #sample(): Promise<{ sample: Partition[]; total: number }> {
+  async #sample(
+    weightOf: (partition: Partition) => number,
+  ): Promise<{ sample: Partition[]; totalWeight: number }> {
     const sample: Partition[] = [];
     let total = 0;
+    let totalWeight = 0;
     for await (const partition of this.#deps.store.partitions()) {
+      totalWeight += weightOf(partition);
       const place = Math.floor(this.#deps.random() * ++total);
       if (total <= sampleLimits.partitionsMax) sample.push(sample[place] ?? partition);
       if (place < sampleLimits.partitionsMax) sample[place] = partition;
       if (total % 10_000 === 0) await nextTurn();
     }
-    return { sample, total };
+    return { sample, totalWeight };
   }
 
   async #bytesOf(partition: Partition): Promise<number> {
