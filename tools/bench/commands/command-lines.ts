@@ -37,6 +37,7 @@ export const readingLines: readonly CommandLine[] = [
     "rejections",
     "timeline",
     "changes $metric",
+    "changes",
     "export $metric",
     "delete $spareMetric --dry-run",
     "hosts remove $host --with-data --dry-run",
@@ -69,7 +70,6 @@ export const readingLines: readonly CommandLine[] = [
     ],
     { needsCluster: true },
   ),
-  ...each(["changes"], { isBulk: true }),
 ];
 
 export const changingLines: readonly CommandLine[] = [
