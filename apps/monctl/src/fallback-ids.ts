@@ -2,7 +2,7 @@ import { MatchType } from "@mon/proto";
 import { noInstance } from "@mon/store/internal";
 import { type Broker, eachPage } from "./broker.ts";
 
-/** Maximum number of hosts in one request. */
+/** Maximum number of hosts in a request. For more, the broker searches all hosts by its index. */
 const hostsPerRequest = 10_000;
 /** Matches series that have no label that identifies a host. */
 const unnamed = [
@@ -14,15 +14,15 @@ const named = [{ label: "instance", type: MatchType.NOT_EQUAL, value: noInstance
 /** Returns the fallback ids among `ids`: names of jobs or senders, under which series without a host are stored. */
 export async function fallbackIdsOf(broker: Broker, ids: readonly string[]): Promise<Set<string>> {
   const found = new Set<string>();
-  for (let start = 0; start < ids.length; start += hostsPerRequest) {
-    const request = { hosts: ids.slice(start, start + hostsPerRequest), matchers: unnamed };
-    for await (const page of eachPage((pageToken) =>
-      broker.query.queryLatest({ ...request, pageToken }, broker.call),
-    )) {
-      for (const { hostId } of page.hosts) {
-        const { metrics } = await broker.query.listMetrics({ hosts: [hostId], matchers: named }, broker.call);
-        if (metrics.length === 0) found.add(hostId);
-      }
+  if (ids.length === 0) return found;
+  const wanted = new Set(ids);
+  const request = { hosts: ids.length > hostsPerRequest ? [] : [...ids], matchers: unnamed };
+  for await (const page of eachPage((pageToken) =>
+    broker.query.queryLatest({ ...request, pageToken }, broker.call),
+  )) {
+    for (const { hostId } of page.hosts.filter(({ hostId }) => wanted.has(hostId))) {
+      const { metrics } = await broker.query.listMetrics({ hosts: [hostId], matchers: named }, broker.call);
+      if (metrics.length === 0) found.add(hostId);
     }
   }
   return found;

@@ -1,11 +1,4 @@
-import {
-  type Host,
-  HostOrder,
-  type HostResources,
-  HostSource,
-  HostState,
-  type WatchedHost,
-} from "@mon/proto";
+import { type Host, type HostResources, HostState } from "@mon/proto";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { type Broker, eachPage } from "../broker.ts";
 import { type Choose, type Context, commonFormats, showOnce, showRepeatedly } from "../context.ts";
@@ -24,6 +17,7 @@ import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import { formatAge } from "../time.ts";
 import type { View } from "../view.ts";
+import { fetchWatchedHosts, type WatchedRow } from "../watched-hosts.ts";
 import { stateOf, stateOption } from "./host-state-option.ts";
 
 /** The values of `--sort`, apart from resources. */
@@ -42,7 +36,7 @@ interface ListOptions {
 interface ListedHost {
   readonly key: string;
   readonly stored: Host | undefined;
-  readonly watched: WatchedHost | undefined;
+  readonly watched: WatchedRow | undefined;
   /** The host's resource usage, which is fetched only when the list is sorted by a resource. */
   readonly resources?: HostResources | undefined;
 }
@@ -93,15 +87,13 @@ export function addHostList(hosts: Command, choose: Choose): void {
 /** Maximum number of hosts in a listing, which is sorted in memory. */
 const hostsMax = 1_000_000;
 const pageSize = 10_000;
-/** The page size for `FindHosts`. */
-const watchedPageSize = 1_000;
 
 async function fetchHosts(context: Context, prefix: string, options: ListOptions): Promise<View> {
   const states = new Set((options.state ?? []).map(stateOf));
   const broker = await context.broker();
   const [{ hosts: stored, total }, watched] = await Promise.all([
     storedHosts(broker, prefix),
-    watchedHosts(broker, prefix),
+    fetchWatchedHosts(broker, prefix),
   ]);
   const hosts = new Map<string, ListedHost>(
     stored.map((host) => [host.hostId, { key: host.hostId, stored: host, watched: undefined }]),
@@ -125,7 +117,15 @@ async function fetchHosts(context: Context, prefix: string, options: ListOptions
       hasLabels(host, labels),
   );
   const resources = isResourceName(sort) ? await fetchResources(broker, storedIds(matching)) : undefined;
-  const chosen = matching.map((host) => ({ ...host, resources: resources?.byHost.get(host.key) }));
+  const chosen =
+    resources === undefined
+      ? matching
+      : matching.map(({ key, stored, watched }) => ({
+          key,
+          stored,
+          watched,
+          resources: resources.byHost.get(key),
+        }));
   const compare = isResourceName(sort) ? byResource(sort) : compareHosts[sort];
   chosen.sort((a, b) => compare(a, b) || compareText(a.key, b.key));
   if (options.reverse) chosen.reverse();
@@ -150,11 +150,7 @@ function hasLabels({ watched }: ListedHost, labels: readonly string[]): boolean 
 
 /** Whether an id may be a fallback id (see {@link fallbackIdsOf}) and not a host. Such an id never has a known health. */
 function mayBeNoHost({ watched }: ListedHost): boolean {
-  return (
-    watched === undefined ||
-    (watched.state === HostState.REGISTERED &&
-      watched.sources.every((source) => source === HostSource.REPORT))
-  );
+  return watched === undefined || (watched.state === HostState.REGISTERED && watched.isOnlyReported);
 }
 
 function storedIds(hosts: readonly ListedHost[]): string[] {
@@ -181,17 +177,6 @@ async function storedHosts(broker: Broker, prefix: string): Promise<{ hosts: Hos
     }
   }
   return { hosts, total };
-}
-
-/** Fetches the hosts that have a health state. */
-async function watchedHosts(broker: Broker, text: string): Promise<readonly WatchedHost[]> {
-  const hosts: WatchedHost[] = [];
-  const request = { text, order: HostOrder.STATE, pageSize: watchedPageSize };
-  for await (const page of eachPage((pageToken) =>
-    broker.hosts.findHosts({ ...request, pageToken }, broker.call),
-  ))
-    for (const host of page.hosts) if (host.key.startsWith(text)) hosts.push(host);
-  return hosts;
 }
 
 function emptyNote(prefix: string, options: ListOptions, hidden: number): string {
@@ -270,7 +255,7 @@ function hostCells(host: ListedHost, { hasResources, nowMs }: Layout): string[] 
     formatAge(lastSeenMs(host), nowMs),
     String(stored?.series ?? 0),
     printable(agentOf(host)) || "-",
-    printable(watched?.lastTransition?.reason ?? "") || "-",
+    printable(watched?.reason ?? "") || "-",
   ];
 }
 
@@ -287,7 +272,7 @@ function hostDocument(
     /** `state`, `sinceMs` and `reason` are null for a host that is not watched. */
     state: watched === undefined ? null : enumWord(HostState, watched.state),
     sinceMs: watched === undefined ? null : jsonInteger(watched.sinceMs),
-    reason: watched?.lastTransition?.reason ?? null,
+    reason: watched?.reason ?? null,
     ...(watched !== undefined && Object.keys(watched.labels).length > 0 && { labels: watched.labels }),
     ...(layout.hasResources &&
       Object.fromEntries(resourceNames.map((name) => [name, resources?.[name] ?? null]))),

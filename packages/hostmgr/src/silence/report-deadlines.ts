@@ -99,6 +99,8 @@ const allowanceMsMax = 300_000;
 const repeatMs = 1_000;
 /** The pause after a scan, in milliseconds. It limits the CPU time of scans in a large fleet, and is shorter than `scanMs` in others. */
 const restMs = { perHost: 0.004, perOverdue: 0.01 } as const;
+/** A scan leaves further changes to the next one, so that a mass failure does not block the event loop. */
+const changesMax = 10_000;
 
 export interface ReportDeadlinesDeps {
   readonly mayEnd: MayEnd;
@@ -302,6 +304,7 @@ export class ReportDeadlines {
     const lapsed: string[] = [];
     let overdue = 0;
     this.#hosts.keys.forEach((_, key, index) => {
+      if (changed.length + ended.length + lapsed.length >= changesMax) return;
       const host = this.#host.moveTo(index);
       this.#dueMs = Math.min(this.#dueMs, host.dueMs);
       if (knownMs < host.lateMs) return;
@@ -320,7 +323,8 @@ export class ReportDeadlines {
         changed.push(key);
       }
     });
-    this.#restUntilMs = nowMs + Math.floor(overdue * restMs.perOverdue + this.size * restMs.perHost);
+    if (changed.length + ended.length + lapsed.length >= changesMax) this.#dueMs = Number.NEGATIVE_INFINITY;
+    else this.#restUntilMs = nowMs + Math.floor(overdue * restMs.perOverdue + this.size * restMs.perHost);
     for (const key of this.#shortLived.learn(away)) ended.push(key);
     for (const key of [...ended, ...lapsed]) this.#hosts.delete(key);
     return { changed, ended, lapsed };

@@ -8,6 +8,7 @@ export { answerExport } from "../export/export-answer.ts";
 export { exportCall } from "../export/export-call.ts";
 export { queryHostDetails } from "../services/host-details.ts";
 export { queryHostResources } from "../services/host-resources.ts";
+export { findMachineHosts } from "../services/machine-hosts.ts";
 export { getUsage } from "../usage/usage-call.ts";
 export { answer } from "./answer.ts";
 export { evaluate } from "./evaluate-call.ts";

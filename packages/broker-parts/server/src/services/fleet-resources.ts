@@ -15,7 +15,7 @@ type FleetDeps = Omit<QueryDeps, "liveness" | "watch" | "watchHub">;
 
 /** Hosts are evaluated in pages, which bounds the memory and the time for which other work waits. */
 const hostsPerPage = 1_000;
-const hostsMax = 100_000;
+const hostsMax = 250_000;
 /** Hosts that have been silent for longer are not monitored any more, and get no values. */
 const silentMsMax = 172_800_000;
 
@@ -60,13 +60,16 @@ async function readFleet(
   { range, details, hostId: only }: Scope,
   signal: AbortSignal,
 ): Promise<FleetResources> {
-  const { queryHostDetails, queryHostResources } = await import("../prometheus-api/engine.ts");
+  const { findMachineHosts, queryHostDetails, queryHostResources } = await import(
+    "../prometheus-api/engine.ts"
+  );
   const { clock, samplesMax } = deps;
   const view = deps.source.view();
   const nowMs = Math.round(clock.now());
   const seenSinceMs = range?.startMs ?? nowMs - silentMsMax;
   const hosts: (Partial<Omit<HostResources, "lastSeenMs">> & HostDetails & ListedHost)[] = [];
   const missing: string[] = [];
+  let machines: ReadonlySet<string> | undefined;
   for (let after: string | undefined = ""; after !== undefined; ) {
     if (hosts.length >= hostsMax) {
       missing.push(`only the first ${hostsMax} hosts have values`);
@@ -79,7 +82,8 @@ async function readFleet(
         : (await view.hosts({ prefix: only, limit: 1 })).filter(
             ({ hostId, series }) => hostId === only && series > 0,
           );
-    const hostIds = page.map(({ hostId }) => hostId);
+    if (after === "" && page.length === hostsPerPage) machines = await findMachineHosts(view, signal);
+    const hostIds = page.map(({ hostId }) => hostId).filter((hostId) => machines?.has(hostId) ?? true);
     const query = {
       hostIds,
       nowMs,
@@ -89,10 +93,10 @@ async function readFleet(
       resources: ["cpu", "memory", "disk", "load"] as const,
     };
     const found =
-      page.length === 0 ? [] : await (details ? queryHostDetails : queryHostResources)(view, query);
+      hostIds.length === 0 ? [] : await (details ? queryHostDetails : queryHostResources)(view, query);
     const byId = new Map(found.map((host) => [host.hostId, host]));
     for (const { hostId, lastSeenMs } of page) hosts.push({ ...byId.get(hostId), hostId, lastSeenMs });
-    after = page.length === hostsPerPage ? hostIds.at(-1) : undefined;
+    after = page.length === hostsPerPage ? page.at(-1)?.hostId : undefined;
   }
   return {
     atMs: BigInt(nowMs),

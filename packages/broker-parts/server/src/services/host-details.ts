@@ -32,6 +32,8 @@ const bootTimeNames = [
   "windows_system_system_up_time",
 ];
 const buildNames = ["node_exporter_build_info", "windows_exporter_build_info"];
+/** The metrics that the details need in addition to those of the resources. */
+export const detailNames: readonly string[] = [...uptimeNames, ...bootTimeNames, ...buildNames];
 const rebootRangeMs = 7 * dayMs;
 /** A boot time moves by less than `jitterMs` when a clock is adjusted. A host's clock may be `skewMs` behind the timestamps. */
 const boot = { jitterMs: 30_000, skewMs: 5 * minuteMs } as const;
@@ -54,7 +56,7 @@ export async function queryHostDetails(
   for (const { hostId, diskIo } of await queryHostResources(view, { ...request, resources: ["diskIo"] }))
     hosts.get(hostId)!.diskIo = diskIo!;
 
-  const source = new HostsSource(view, hostIds, [...uptimeNames, ...bootTimeNames, ...buildNames]);
+  const source = new HostsSource(view, hostIds, detailNames);
   for (const { labels } of await vectorOf(source, buildNames.join(" or "), nowMs, request)) {
     const program = labels.get("__name__").replace("_build_info", "");
     hosts.get(labels.get(hostLabel))!.exporter = `${program} ${labels.get("version").slice(0, 64)}`;

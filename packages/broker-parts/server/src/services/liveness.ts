@@ -1,7 +1,7 @@
 import { LRUCache } from "lru-cache";
 
 /** Hosts whose last heartbeat is kept; the oldest is dropped first. */
-const hostsMax = 100_000;
+const hostsMax = 250_000;
 /** How long a heartbeat's facts about its sender stay valid. They expire because the sender may have moved to another broker. */
 const validMs = 120_000;
 

@@ -127,11 +127,19 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
         throw new ConnectError(message, Code.InvalidArgument);
       }
       // The import is dynamic, because a broker starts faster without the engine.
-      const { queryHostResources } = await import("../prometheus-api/engine.ts");
+      const { findMachineHosts, queryHostResources } = await import("../prometheus-api/engine.ts");
       const call = callOf(context, selectionText({ hosts: hostIds, matchers: [] }));
       return await runQuery(deps, call, async (signal) => {
         const view = source.view();
-        const request = { hostIds, nowMs: deps.clock.now(), samplesMax: deps.samplesMax, signal };
+        const machines =
+          hostIds.length === resourceHostsMax ? await findMachineHosts(view, signal, hostIds) : undefined;
+        if (machines?.size === 0) return { hosts: [], ...completeness(deps, view.missing) };
+        const request = {
+          hostIds: [...(machines ?? hostIds)],
+          nowMs: deps.clock.now(),
+          samplesMax: deps.samplesMax,
+          signal,
+        };
         return { hosts: await queryHostResources(view, request), ...completeness(deps, view.missing) };
       });
     },

@@ -310,7 +310,7 @@ export type FleetResources = Message<"mon.v1.FleetResources"> & {
   atMs: bigint;
 
   /**
-   * The id of each host, for at most 100,000 hosts.
+   * The id of each host, for at most 250,000 hosts.
    *
    * @generated from field: repeated string host_ids = 2;
    */
