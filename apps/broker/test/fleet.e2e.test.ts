@@ -101,3 +101,22 @@ it("lists rejected samples by host", async () => {
   ]);
   expect((await fleet.listRejections({ hostId: "old" })).groups).toEqual([]);
 });
+
+it("finds the resources of machines among a thousand devices", async () => {
+  const devices = Array.from({ length: 1_100 }, (_, i) => `device-${i}`);
+  const samples = [sample("temperature_celsius", 20)];
+  await broker.monitor.push({
+    reports: devices.map((hostId) => ({ hostId, timestampMs: BigInt(Date.now()), samples })),
+  });
+  const { hosts } = await broker.query.queryHostResources({
+    hosts: [...devices.slice(0, 998), "live", "old"],
+  });
+  expect(hosts.map(({ hostId, load }) => [hostId, load])).toEqual([
+    ["live", 7],
+    ["old", 3],
+  ]);
+  await until("the shared result to have the devices", async () => {
+    const { hostIds, load } = (await fleet.getFleetResources({})).resources!;
+    return hostIds.length > devices.length && load[hostIds.indexOf("old")] === 3;
+  });
+});

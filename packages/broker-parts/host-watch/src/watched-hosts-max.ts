@@ -1,16 +1,16 @@
 import { getHeapStatistics } from "node:v8";
 
-/** Watched hosts may use a quarter of the heap above this reserve, or an eighth of the whole heap if that is more. */
+/** Watched hosts may use a third of the heap above this reserve, or a sixth of the whole heap if that is more. */
 const reservedBytes = 128 * 1024 * 1024;
-/** The memory of a watched host that is down, with its record, its state series and its alert. A healthy host needs about a quarter. */
-const watchedHostBytes = 5_000;
+/** The memory of a watched host that is down, with its record and its alert. A healthy host needs a fifth of that. */
+const watchedHostBytes = 6_500;
 
 /** The limit of the records in a cluster, which is the same on all members. */
 export const recordsMax = 250_000;
 
 /** Returns how many hosts fit in a heap of this size. At the limit, hosts that cannot be down give way to machines. */
 export function watchedHostsMax(heapBytes: number = getHeapStatistics().heap_size_limit): number {
-  const bytes = Math.max((heapBytes - reservedBytes) / 4, heapBytes / 8);
+  const bytes = Math.max((heapBytes - reservedBytes) / 3, heapBytes / 6);
   return Math.min(recordsMax, Math.floor(bytes / watchedHostBytes));
 }
 
