@@ -442,7 +442,7 @@ export class LevelStore extends BaseStore implements CompleteStore {
    */
   async deleteSamples(deletion: Deletion, mark?: DeleteMark, onBegun?: () => void): Promise<void> {
     try {
-      await this.#guard.whileDeleting(() =>
+      await this.#guard.whileDeleting(deletion, () =>
         this.#freeSpace(({ deleter }) => deleter.delete(deletion, mark, onBegun)),
       );
     } catch (error) {

@@ -124,6 +124,10 @@ it("does not bring a deleted value back in place of a conflicting one (P9)", asy
   const release = await holding;
   const corrected: Fragment = { ...report("a", t0, { noise: 7 }), conflictCheck: "always" };
   expect(await store.write([corrected])).toMatchObject([{ status: "retry" }]);
+  const unrelated: Fragment = { ...report("a", t0, { up: 7 }), conflictCheck: "always" };
+  expect(await store.write([unrelated])).toMatchObject([
+    { status: "stored", conflicts: [{ storedValue: 1 }] },
+  ]);
   release();
   await deleting;
   await store.write([corrected]);

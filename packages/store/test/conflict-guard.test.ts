@@ -56,6 +56,8 @@ it("compares every sample for ten minutes after a conflict", async () => {
 });
 
 it("does not write a stored value again if a delete has run since it was read (P9)", async () => {
-  const { write } = setUp((guard) => guard.whileDeleting(async () => {}));
+  const { write } = setUp((guard) =>
+    guard.whileDeleting({ selectors: [], range: { startMs: 0, endMs: 0 } }, async () => {}),
+  );
   expect(await write(reportAt(2, 5))).toMatchObject({ status: "retry" });
 });

@@ -323,7 +323,7 @@ export class PlainRedisStore extends BaseStore implements CompleteStore {
   async deleteSamples(deletion: Deletion): Promise<void> {
     this.#assertOpen();
     await this.#guard
-      .whileDeleting(() => deletePlainSamples(this.#context, this, deletion))
+      .whileDeleting(deletion, () => deletePlainSamples(this.#context, this, deletion))
       .finally(() => this.forgetSeries());
     await this.#watch.announceDelete();
   }

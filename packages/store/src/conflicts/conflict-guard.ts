@@ -1,4 +1,5 @@
 import type { Catalogue } from "../catalogue/catalogue.ts";
+import { DeletionFilter } from "../deletion/deletion-filter.ts";
 import { StoreError } from "../errors.ts";
 import { blockMs } from "../fragment/block.ts";
 import type { Fragment } from "../fragment/fragment.ts";
@@ -6,7 +7,7 @@ import { hasColumns, lastTimestampOf } from "../fragment/fragment-columns.ts";
 import { type Matcher, matcherOfAny } from "../matcher/matcher.ts";
 import type { SeriesRun } from "../read/columns.ts";
 import { partLabel } from "../sample/histogram-part.ts";
-import type { HostRuns, SampleSelector, ValueConflict, WriteFate } from "../store.ts";
+import type { Deletion, HostRuns, SampleSelector, ValueConflict, WriteFate } from "../store.ts";
 import { TimeBudget } from "../time-budget.ts";
 import { KnownValues, runsOf } from "./known-values.ts";
 import { compareWithLastValues } from "./last-value-comparison.ts";
@@ -58,7 +59,7 @@ export class ConflictGuard {
   readonly #budget: TimeBudget;
   /** Changes when a delete begins or ends. */
   #deleteSteps = 0;
-  #runningDeletes = 0;
+  readonly #runningDeletes = new Set<DeletionFilter>();
   #lastConflictMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: ConflictGuardDeps) {
@@ -93,7 +94,7 @@ export class ConflictGuard {
       suspects.map(({ fragment, conflicts }) => withStoredValues(fragment, conflicts)),
       // A stored value that is written again would undo its delete (P9).
       (fragment) =>
-        (this.#deleteSteps === deleteSteps && this.#runningDeletes === 0) || given.has(fragment)
+        given.has(fragment) || (this.#deleteSteps === deleteSteps && !this.#isBeingDeleted(fragment))
           ? undefined
           : deleting,
     );
@@ -105,15 +106,22 @@ export class ConflictGuard {
   }
 
   /** Runs a delete of the store. */
-  async whileDeleting(remove: () => Promise<void>): Promise<void> {
+  async whileDeleting(deletion: Deletion, remove: () => Promise<void>): Promise<void> {
+    const filter = new DeletionFilter(deletion);
     this.#deleteSteps++;
-    this.#runningDeletes++;
+    this.#runningDeletes.add(filter);
     try {
       await remove();
     } finally {
       this.#deleteSteps++;
-      this.#runningDeletes--;
+      this.#runningDeletes.delete(filter);
     }
+  }
+
+  #isBeingDeleted(fragment: Fragment): boolean {
+    return [...this.#runningDeletes].some((filter) =>
+      runsOf(fragment).some(({ series }) => filter.matches(fragment.hostId, series)),
+    );
   }
 
   get #isStrict(): boolean {
