@@ -87,7 +87,8 @@ Each step runs once, against one broker or a cluster that keeps receiving its da
 ${[...descriptions.values()].join("\n")}
 
 A command's time includes the start of \`monctl\`. A page is opened in a new window of a headless Chromium, and its time ends with its last
-response. The brokers, the senders and the clients share the machine.
+response. The brokers, the senders and the clients share the machine. The figure in parentheses is the CPU time of the busiest broker
+meanwhile, which includes the reports and its background work.
 
 ${renderCommands(cases)}`;
   console.log(page);

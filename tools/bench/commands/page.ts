@@ -62,7 +62,7 @@ export function renderCommands(cases: readonly CommandCase[]): string {
 function cellOf(timings: readonly Timing[], name: string): string {
   const timing = timings.find((one) => one.name === name);
   if (timing === undefined) return "";
-  return timing.failure === undefined ? seconds(timing.ms) : "failed";
+  return timing.failure === undefined ? `${seconds(timing.ms)} (${seconds(timing.cpuMs)})` : "failed";
 }
 
 function seconds(ms: number): string {
