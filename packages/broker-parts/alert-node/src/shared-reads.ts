@@ -108,14 +108,14 @@ export class SharedReads {
     own: SeriesSource,
     found: Set<string>,
   ): AsyncGenerator<readonly SeriesSamples[]> {
-    const { matchers, afterMs, untilMs, lastOnly } = request;
+    const { matchers, afterMs, untilMs, lastOnly, memory } = request;
     const { atMs, reads, uses, earlierUses } = instant;
     const key = JSON.stringify([matchers, atMs - afterMs, atMs - untilMs, lastOnly]);
     uses.set(key, (uses.get(key) ?? 0) + 1);
     if (uses.get(key) === 1 && earlierUses?.get(key) === 1) return yield* own.select(request);
     let reading = reads.get(key)?.read;
     if (reading === undefined) {
-      reading = this.#read(instant, { matchers, afterMs, untilMs, lastOnly, signal: this.#signal });
+      reading = this.#read(instant, { matchers, afterMs, untilMs, lastOnly, memory, signal: this.#signal });
       const name = matchers.find(({ label, type }) => label === "__name__" && type === "=")?.value;
       reads.set(key, { name, read: reading });
     }

@@ -101,7 +101,7 @@ export const queryKeys: Keys<BrokerConfig["query"]> = {
     default: GiB,
     restart: false,
     description:
-      "Maximum memory that all PromQL queries together may hold. One query may hold three quarters of it. With less than 4 GiB of memory, the default is a quarter of that.",
+      "Maximum memory that all queries, lists of labels and exports together may hold. One query may hold three quarters of it. With less than 4 GiB of memory, the default is a quarter of that.",
   }),
   workersMax: key(integer({ min: 0, max: 256 }), {
     default: 32,
