@@ -71,7 +71,7 @@ import {
 import { listPartitions } from "./partitions/partition-list.ts";
 import { literalsOf } from "./query/part-filter.ts";
 import { Reads } from "./reads.ts";
-import { labelCountsWithRetired, latestWithRetired, metricsWithRetired } from "./retirement/retired-reads.ts";
+import { latestWithRetired, metricsWithRetired } from "./retirement/retired-reads.ts";
 import { type DiskUsage, diskUsageMeter, type LevelStoreStats, statsOf } from "./stats.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { ChunkMaker } from "./threads/chunk-maker.ts";
@@ -416,7 +416,13 @@ export class LevelStore extends BaseStore implements CompleteStore {
   }
 
   override async labelCounts(signal?: AbortSignal, memory?: MemoryAccount): Promise<LabelCounts> {
-    return labelCountsWithRetired(this.#readable().retired, signal, memory);
+    const reads = this.#reads();
+    try {
+      return await reads.labelCounts(signal, memory);
+    } catch (error) {
+      signal?.throwIfAborted();
+      throw this.#readFailure(error);
+    }
   }
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {

@@ -12,14 +12,20 @@ import {
 import type { Catalogue, ChecksumRequest } from "@mon/store/internal";
 import {
   allTime,
+  countHost,
+  countLabels,
   HeldMemory,
   type HostUsage,
   type InTurns,
   inTurns,
+  isUnlistedHost,
+  type LabelCounts,
   listTargetsInMemory,
   listValuesInMemory,
+  type MemoryAccount,
   type SeriesTarget,
   type SnapshotRequest,
+  StepBudget,
   type StoreSnapshot,
   type UsageSelector,
 } from "@mon/store/internal";
@@ -83,6 +89,9 @@ export class Reads {
 
   series(selector: SeriesSelector): AsyncIterable<HostSeries> {
     const { range } = selector;
+    const { retired, evicted } = this.#contents.catalogue;
+    const prefersIndex = selector.skipsEmpty && retired.size + evicted.size > 0 && !namesFewHosts(selector);
+    if (range === undefined && prefersIndex) return this.#storedSeries(selector, true);
     const hostIds = this.#chunkHostIds(selector);
     if (range === undefined || hostIds === undefined) return this.#catalogueSeries(selector);
     const indexed = listSeries(this.#searchDeps(selector), { ...selector, range });
@@ -126,6 +135,58 @@ export class Reads {
       listValuesInMemory(catalogue, label, selector, hold),
     );
     return listed ?? (await this.#fromIndex(selector, (value) => value, valuesIn));
+  }
+
+  /** Counts the hosts that are wholly in memory from the catalogue's index, and the others from the segments and the head. */
+  async labelCounts(
+    signal: AbortSignal | undefined,
+    memory: MemoryAccount | undefined,
+  ): Promise<LabelCounts> {
+    const { catalogue } = this.#contents;
+    const breathe = (): Promise<void> => nextQueryTurn(signal);
+    const { tally, otherHostIds } = await countLabels(catalogue, undefined, breathe, { signal, memory });
+    const others = new Set(otherHostIds);
+    const hostIds = otherHostIds.filter(
+      (hostId) => !isUnlistedHost(hostId) && (catalogue.retired.has(hostId) || catalogue.evicted.has(hostId)),
+    );
+    if (hostIds.length === 0) return { tally, otherHostIds };
+    const hosts = this.#storedSeries({ hostIds, memory, ...(signal && { signal }) }, false);
+    const budget = new StepBudget();
+    for await (const host of hosts)
+      if (await inTurns(countHost(tally, host, budget), breathe)) others.delete(host.hostId);
+    return { tally, otherHostIds: [...others] };
+  }
+
+  /** Lists the series that have samples from the indexes or, if that takes too much memory, from the catalogue in pages. */
+  async *#storedSeries(selector: SeriesSelector, isSorted: boolean): AsyncGenerator<HostSeries> {
+    const { catalogue, retired } = this.#contents;
+    if (this.mayHaveChunks(selector) || catalogue.series > searchedSeriesMax)
+      return yield* this.#catalogueSeries(selector);
+    const range = { ...allTime, startMs: Math.max(retired.trimmedMs(), allTime.startMs) };
+    let isRefused = false;
+    const account = selector.memory;
+    const memory = account && {
+      hold(bytes: number): void {
+        isRefused = true;
+        account.hold(bytes);
+        isRefused = false;
+      },
+      release: (bytes: number) => account.release(bytes),
+    };
+    let hasYielded = false;
+    try {
+      for await (const host of listSeries(
+        this.#deps,
+        { ...selector, range, memory },
+        { isExact: true, isSorted },
+      )) {
+        hasYielded = true;
+        yield host;
+      }
+    } catch (error) {
+      if (hasYielded || !isRefused) throw error;
+      yield* this.#catalogueSeries(selector);
+    }
   }
 
   /** Makes a list from the catalogue's index, if the catalogue has all selected series in memory. */
@@ -230,6 +291,8 @@ export class Reads {
   }
 }
 
+/** One search holds about 200 bytes for each series of pods. More are listed in pages, which takes several times as long. */
+const searchedSeriesMax = 2_000_000;
 /** Listing the series of up to this many hosts costs less than a pass over the series of all. */
 const fewHostsMax = 256;
 

@@ -128,6 +128,8 @@ describe.each([
         series.map((one) => ({ hostId, ...one })),
       );
       using readBack = vi.spyOn(StoredHosts.prototype, "read");
+      const stored = await collect(store.series({ ...selector, skipsEmpty: true }));
+      expect(stored.flatMap(({ hostId, series }) => series.map((one) => ({ hostId, ...one })))).toEqual(all);
       const targetOf = ({ hostId, labels }: Pick<(typeof all)[0], "hostId" | "labels">) =>
         `${hostId} ${textOf({ name: "", labels }, "instance")}`;
       expect(sorted((await store.targets(selector))!.map(targetOf))).toEqual(sorted(all.map(targetOf)));
@@ -141,6 +143,19 @@ describe.each([
         sorted(all.flatMap(({ labels }) => labels.map(({ name }) => name))),
       );
     }
+  });
+
+  it("come in pages if a search would need too much memory", async () => {
+    const store = await filled();
+    const listed = await collect(store.series({ skipsEmpty: true, memory: accountOf(1_000) }));
+    expect(listed).toEqual(await collect(store.series({})));
+  });
+
+  it("count no series that a trim has removed, although its block is kept", async () => {
+    const store = await filled();
+    await store.trim(t0 - hourMs + 1);
+    const { tally, otherHostIds } = await store.labelCounts();
+    expect([tally.series, otherHostIds]).toEqual([600, []]);
   });
 
   it("count each series once, and leave out a host whose instance another has", async () => {

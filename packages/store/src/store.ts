@@ -77,6 +77,8 @@ export interface SeriesSelector {
   readonly isApproximate?: boolean | undefined;
   /** Lets {@link QueryShortcuts.targets} list only the targets of the series that {@link Inventory.latest} has. */
   readonly isForLatest?: boolean | undefined;
+  /** Lets `series` omit the series whose samples the store has handed over to others. */
+  readonly skipsEmpty?: boolean | undefined;
   /** Lets {@link Inventory.metrics} give any entries that together have the label names of the selected series. */
   readonly isForLabelNames?: boolean | undefined;
   /** Lets `series` and `select` omit the hosts on unreachable servers, instead of failing. The result does not say so. A store may ignore it. */

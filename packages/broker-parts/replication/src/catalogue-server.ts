@@ -45,7 +45,9 @@ export class CatalogueServer implements CataloguePeer {
       const values = label === undefined ? undefined : await reads.labelValues(label, selector);
       if (values !== undefined) return valuesAsSeries(label!, values);
       const targets = acceptsTargets === true ? await reads.targets(selector) : undefined;
-      return targets === undefined ? reads.series(selector) : targetsAsSeries(targets);
+      return targets === undefined
+        ? reads.series({ ...selector, skipsEmpty: true })
+        : targetsAsSeries(targets);
     });
   }
 

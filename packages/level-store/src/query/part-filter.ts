@@ -22,6 +22,8 @@ export class PartFilter {
   readonly hasTargetConditions: boolean;
   /** Whether neither {@link wantsHost} nor {@link wantsTarget} can fail. */
   readonly takesAllTargets: boolean;
+  /** Whether {@link wantsShape} cannot fail. */
+  readonly takesAllShapes: boolean;
   /** The work of all tests so far, as in `Condition.lastCost`. */
   cost = 0;
   readonly #onName: readonly CachedCondition[];
@@ -49,6 +51,7 @@ export class PartFilter {
     this.#onShape = this.onShape.map(cached);
     this.#onTarget = onLabels.filter(({ label }) => targetLabels.has(label)).map(cached);
     this.hasTargetConditions = this.#onTarget.length > 0 || instanceShard !== undefined;
+    this.takesAllShapes = onName.length + this.onShape.length === 0;
     this.takesAllTargets = !this.hasTargetConditions && hostIds === undefined && onHost.length === 0;
   }
 

@@ -42,6 +42,8 @@ const decodedMax = 16_384;
 const column = { target: 0, hours: 1, place: 2, hostPlace: 3 } as const;
 const columns = 4;
 const unwanted = -1;
+/** Stands for a shape that the search does not look at. */
+const anyShape: Shape = { name: "", labels: [] };
 
 /** Finds the extents of a selector's series in segments. */
 export class SegmentSearch {
@@ -167,10 +169,21 @@ export class SegmentSearch {
     const { segment, directory } = targets;
     const { file } = segment;
     const hours = hoursOfAnyHost(segment.info, this.#range);
+    const isHidden = segment.tombstones.length > 0 || segment.expiry !== undefined;
+    const skipsShapes =
+      this.#isForTargets &&
+      this.#filter.takesAllShapes &&
+      "labels" in directory &&
+      directory.labels !== undefined &&
+      !isHidden;
     for (let begin = 0, next = 0; begin < spans.length; begin = next) {
       next = endOfBatch(spans, begin);
       const some = spans.slice(begin, next);
-      const groups = candidates ? await file.groupsOf(directory, some, candidates) : await file.groups(some);
+      const groups = skipsShapes
+        ? await file.groupsWithoutShapes(some)
+        : candidates
+          ? await file.groupsOf(directory, some, candidates)
+          : await file.groups(some);
       for (const [offset, group] of groups.entries()) {
         if (group === undefined) this.#found.missing.add(segment.noteDamagedFileBlock());
         for (let index = 0; group !== undefined && index < group.shapeCount; index++) {
@@ -179,7 +192,7 @@ export class SegmentSearch {
           const end = group.firstExtentFrom(index, targets.end);
           let from = group.firstExtentFrom(index, targets.first);
           while (from < end && !this.#mayWant(group, from, hours, targets)) from++;
-          const shape = from < end ? this.#wantedShape(group, index) : undefined;
+          const shape = from >= end ? undefined : skipsShapes ? anyShape : this.#wantedShape(group, index);
           for (; shape !== undefined && from < end; from += extentsAtOnce) {
             const work = this.#addExtents(group, shape, from, Math.min(from + extentsAtOnce, end), targets);
             if (this.#pace.isSpent(work)) await this.#pace.breathe();

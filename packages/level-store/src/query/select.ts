@@ -1,5 +1,6 @@
 import { nextQueryTurn } from "@mon/base/node";
 import {
+  blockMs,
   type HostRuns,
   type HostSeries,
   type SampleSelector,
@@ -15,6 +16,7 @@ import type { HeadPart, PinnedParts } from "../head/head-index.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf, targetLabels } from "../segments/series-parts.ts";
 import type { FoundHost } from "./findings.ts";
+import type { FoundExtent } from "./found-extents.ts";
 import { LabelValues } from "./label-values.ts";
 import { readFound } from "./read-found.ts";
 import { type FoundSeries, Search, type SearchOptions } from "./search.ts";
@@ -33,8 +35,20 @@ type RangeSelector = SeriesSelector & { readonly range: TimeRange };
 /** The series that are listed between two turns of the event loop. */
 const seriesPerTurn = 1_000;
 
+interface ListOptions {
+  /** Whether a series is left out if its samples in the first block of the range are all before the range. */
+  readonly isExact?: boolean;
+  readonly isSorted?: boolean;
+}
+
 /** Lists the series that the segments and the head have in a range. */
-export async function* listSeries(deps: SelectDeps, selector: RangeSelector): AsyncGenerator<HostSeries> {
+export async function* listSeries(
+  deps: SelectDeps,
+  selector: RangeSelector,
+  { isExact = false, isSorted = true }: ListOptions = {},
+): AsyncGenerator<HostSeries> {
+  const isDoubtful = (one: FoundSeries): boolean =>
+    mayBeDeleted(one) || (isExact && mayEndBefore(one, selector.range.startMs));
   using view = pinView(deps, selector.range);
   using held = new HeldMemory(selector.memory);
   const search = await searchIn(view, selector, held);
@@ -42,10 +56,10 @@ export async function* listSeries(deps: SelectDeps, selector: RangeSelector): As
   let listed = 0;
   for (const host of search.hosts()) {
     const found = search.seriesOf(host);
-    const series = found.some(mayBeDeleted)
-      ? await withoutDeleted(host, found, selector)
+    const series = found.some(isDoubtful)
+      ? await withSamples(host, found, selector, isDoubtful)
       : found.map(({ shape, target, kind }) => seriesOf(shape, target, kind));
-    if (series.length > 0) yield { hostId: host.hostId, series: inOrderOfKeys(series) };
+    if (series.length > 0) yield { hostId: host.hostId, series: isSorted ? inOrderOfKeys(series) : series };
     listed += series.length;
     if (listed < seriesPerTurn) continue;
     listed = 0;
@@ -100,17 +114,25 @@ export function mayBeDeleted({ extents, heads }: FoundSeries): boolean {
   return heads.length === 0 && extents.every(({ deleted }) => deleted !== undefined);
 }
 
-/** Lists the series that have samples left. Where tombstones cover a part of an hour, only the pages show that. */
-async function withoutDeleted(
+/** Whether the index cannot show that a series has a sample from a timestamp on. */
+function mayEndBefore({ extents, heads }: FoundSeries, startMs: number): boolean {
+  const lastStartMs = ({ place, hours }: FoundExtent): number =>
+    place.host.firstBlockMs + (31 - Math.clz32(hours & place.hours)) * blockMs;
+  return heads.length === 0 && extents.every((extent) => lastStartMs(extent) < startMs);
+}
+
+/** Lists the series that have samples in the range. Where a tombstone or the range covers a part of an hour, only the pages show that. */
+async function withSamples(
   host: FoundHost,
   found: readonly FoundSeries[],
   { range, signal }: RangeSelector,
+  isDoubtful: (series: FoundSeries) => boolean,
 ): Promise<Series[]> {
   const series = found
-    .filter((one) => !mayBeDeleted(one))
+    .filter((one) => !isDoubtful(one))
     .map(({ shape, target, kind }) => seriesOf(shape, target, kind));
   const reader = new SeriesReader(range, new Set(), signal);
-  for await (const part of reader.read([{ host, series: () => found.filter(mayBeDeleted) }]))
+  for await (const part of reader.read([{ host, series: () => found.filter(isDoubtful) }]))
     for (const one of part.series) series.push(one.series);
   return series;
 }

@@ -13,31 +13,22 @@ import {
   type SeriesSelector,
   seriesKey,
 } from "@mon/store";
-import type { LabelCounts, LatestSample } from "@mon/store/internal";
+import type { LatestSample } from "@mon/store/internal";
 import {
   allTime,
-  countHost,
-  countLabels,
   type HostArchive,
-  type HostState,
   inTurns,
   isKeyBefore,
-  itemsOf,
-  type LabelTally,
   listMetricsInTurns,
-  type MemoryAccount,
   MetricTally,
   matcherLimits,
-  noInstance,
-  type RetiredSeries,
   StepBudget,
   selectSeriesInTurns,
   sortedInTurns,
 } from "@mon/store/internal";
-import { valueIn } from "../query/part-filter.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { targetLabels } from "../segments/series-parts.ts";
-import { type RetiredSearchDeps, type RetiredSelector, searchRetired } from "./retired-search.ts";
+import { type RetiredSearchDeps, searchRetired } from "./retired-search.ts";
 
 export interface RetiredReadDeps extends RetiredSearchDeps {
   readonly stored: HostArchive;
@@ -257,84 +248,4 @@ async function addLabelNames(
 function sumOfMetrics(a: MetricEntry, b: MetricEntry): MetricEntry {
   const labelNames = [...new Set([...a.labelNames, ...b.labelNames])].sort();
   return { name: a.name, kind: Math.min(a.kind, b.kind) as Kind, series: a.series + b.series, labelNames };
-}
-
-/** Implements `QueryShortcuts.labelCounts`. */
-export async function labelCountsWithRetired(
-  deps: RetiredReadDeps,
-  signal?: AbortSignal,
-  memory?: MemoryAccount,
-): Promise<LabelCounts> {
-  const { catalogue, stored } = deps;
-  const breathe = (): Promise<void> => nextQueryTurn(signal);
-  const doubtful = new Set<string>();
-  for (let attempt = 1; ; attempt++) {
-    const excluded = (hostId: string): boolean =>
-      (attempt < countAttemptsMax ? doubtful : catalogue.retired).has(hostId);
-    const versions = new Map(
-      Array.from(catalogue.retired, ([hostId, retired]) => [hostId, versionOf(retired)]),
-    );
-    const { tally, otherHostIds } = await countLabels(catalogue, stored, breathe, {
-      signal,
-      memory,
-      excluded,
-    });
-    const others = new Set(otherHostIds);
-    const counted =
-      attempt < countAttemptsMax ? [...catalogue.retired.keys()].filter((hostId) => !others.has(hostId)) : [];
-    const known = doubtful.size;
-    await addRetired(deps, tally, { hostIds: counted, signal }, doubtful);
-    // Series that have retired or resumed since the catalogue was counted would be counted twice, or not at all.
-    for (const hostId of counted)
-      if (versionOf(catalogue.retired.get(hostId)) !== versions.get(hostId)) doubtful.add(hostId);
-    if (doubtful.size > known) continue;
-
-    const hostIds = otherHostIds.filter((hostId) => catalogue.retired.has(hostId));
-    const budget = new StepBudget();
-    for await (const host of seriesWithRetired(deps, { hostIds, ...(signal && { signal }) }))
-      if (await inTurns(countHost(tally, host, budget), breathe)) others.delete(host.hostId);
-    return { tally, otherHostIds: [...others] };
-  }
-}
-
-/** The last attempt lists the series of all hosts with retired ones, which is slow but needs no retry. */
-const countAttemptsMax = 3;
-
-function versionOf(retired: RetiredSeries | undefined): string {
-  return `${retired?.version} ${retired?.unchecked.size}`;
-}
-
-/**
- * Adds the retired series of hosts whose other series are in a tally.
- *
- * @param doubtful - receives the hosts whose series may have the labels of another's, or that have left the memory
- */
-async function addRetired(
-  deps: RetiredReadDeps,
-  tally: LabelTally,
-  selector: RetiredSelector,
-  doubtful: Set<string>,
-): Promise<void> {
-  const { table } = deps.catalogue;
-  /** The host of each stored value of `instance` that was found among the retired series. */
-  const owners = new Map<string, string>();
-  const isOwner = ({ hostId, series }: HostState, value: string): boolean => {
-    if (!owners.has(value)) {
-      const postings = table.index.label({ name: "instance", value })?.series;
-      const isCounted = postings !== undefined && table.hostsOfAny(itemsOf(postings)).has(series.host);
-      const isFree = value !== noInstance && tally.byLabel.get("instance")?.has(value) !== true;
-      if (isCounted || isFree) owners.set(value, hostId);
-    }
-    return owners.get(value) === hostId;
-  };
-  for await (const batch of searchRetired(deps, selector)) {
-    const host = deps.catalogue.host(batch.hostId);
-    if (host === undefined) doubtful.add(batch.hostId);
-    if (host === undefined || doubtful.has(batch.hostId)) continue;
-    const absent = batch.all.filter(({ series }) => !host.series.hasNumber(table.find(series)));
-    for (const { series } of await batch.confirm(absent)) {
-      if (isOwner(host, valueIn(series.labels, "instance")!)) tally.addSeries(host.hostId, series);
-      else doubtful.add(host.hostId);
-    }
-  }
 }

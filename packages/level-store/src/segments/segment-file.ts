@@ -29,6 +29,7 @@ import {
   splitDirectory,
   type TargetDirectory,
 } from "./segment-index.ts";
+import { ShapeList } from "./shape-list.ts";
 
 /** The caches that the segments of a store share. They are separate, so that a large read does not evict the indexes. */
 export interface SegmentCaches {
@@ -75,6 +76,8 @@ const excerptedTargetsMin = 512;
 const entryBytes = 250;
 /** The directory is followed by its length and a checksum. */
 const footerBytes = 4 + checksumBytes;
+
+const noShapes = new ShapeList(new KeyParser(), new Uint32Array(0), new Uint32Array(1));
 
 /** Reads a segment. The file is open only during a read, so the number of segments is not limited by descriptors. */
 export class SegmentFile {
@@ -300,6 +303,16 @@ export class SegmentFile {
   async readGroup(span: Span): Promise<Group<string[]> | undefined> {
     const bytes = bytesOf((await this.readSpans([span])).get(span.at));
     return bytes && this.#groupOf(bytes, readKeys);
+  }
+
+  /** Like {@link groups}, but leaves out the shapes of those that are not cached. Parsing those of pods takes most of the time. */
+  async groupsWithoutShapes(spans: readonly Span[]): Promise<(Group | undefined)[]> {
+    const found = spans.map(({ at }) => this.#groups.get(at));
+    const read = await this.readSpans(spans.filter((_, i) => found[i] === undefined));
+    return spans.map(({ at }, i) => {
+      const bytes = bytesOf(read.get(at));
+      return found[i] ?? (bytes && this.#groupOf(bytes, () => noShapes));
+    });
   }
 
   #groupOf<Shapes>(stored: Uint8Array, readShapes: ShapesReader<Shapes>): Group<Shapes> {

@@ -18,8 +18,6 @@ interface EvictedCounts extends LabelCounts {
 interface CountOptions {
   readonly signal?: AbortSignal | undefined;
   readonly memory?: MemoryAccount | undefined;
-  /** Selects further hosts in memory that are not counted. The caller must add the retired series of all others. */
-  readonly excluded?: ((hostId: string) => boolean) | undefined;
 }
 
 /** Caches counts by the array of evicted host ids, which is replaced on every change. An evicted host's series do not change. */
@@ -29,15 +27,16 @@ const keptValuesMax = 100_000;
 
 /**
  * Implements `QueryShortcuts.labelCounts`. Hosts in memory are counted from the lengths of the inverted index's lists.
- * Evicted hosts are read back when they have changed. Those with retired series are not counted; see {@link countHost}.
+ * Evicted hosts are read back when they have changed. Hosts with retired series are not counted; see {@link countHost}.
  *
+ * @param archive - without it, evicted hosts are not counted either
  * @param nextTurn - yields to the event loop
  */
 export async function countLabels(
   catalogue: Catalogue,
-  archive: HostArchive,
+  archive: HostArchive | undefined,
   nextTurn: () => Promise<void>,
-  { signal, memory, excluded }: CountOptions = {},
+  { signal, memory }: CountOptions = {},
 ): Promise<LabelCounts> {
   const breathe = (): Promise<void> => pause({ ...(signal && { signal }) }, nextTurn);
   let hostIds = catalogue.evicted.ids();
@@ -47,7 +46,7 @@ export async function countLabels(
     hostIds = catalogue.evicted.ids();
     evicted = await countEvicted(catalogue, hostIds, breathe, archive, memory);
   }
-  return await inTurns(countAll(catalogue, evicted, new LabelTally(memory), excluded), breathe);
+  return await inTurns(countAll(catalogue, evicted, new LabelTally(memory)), breathe);
 }
 
 /** Adds all series of a host to a tally, unless they may duplicate counted ones or each other. @returns whether it did */
@@ -83,9 +82,10 @@ async function countEvicted(
   catalogue: Catalogue,
   all: readonly string[],
   breathe: () => Promise<void>,
-  archive: HostArchive,
+  archive: HostArchive | undefined,
   memory: MemoryAccount | undefined,
 ): Promise<EvictedCounts> {
+  if (archive === undefined) return { tally: new LabelTally(), otherHostIds: all, instances: new Set() };
   const known = knownCounts.get(all);
   if (known !== undefined) return known;
   const tally = new LabelTally(memory);
@@ -111,14 +111,9 @@ async function countEvicted(
   return counts;
 }
 
-function* countAll(
-  catalogue: Catalogue,
-  evicted: EvictedCounts,
-  tally: LabelTally,
-  excluded: CountOptions["excluded"],
-): InTurns<LabelCounts> {
+function* countAll(catalogue: Catalogue, evicted: EvictedCounts, tally: LabelTally): InTurns<LabelCounts> {
   const { table } = catalogue;
-  const others = otherHosts(catalogue, evicted.instances, excluded);
+  const others = otherHosts(catalogue, evicted.instances);
   // The index lists a series once, however many hosts have it. `extras` corrects that count for shared and excluded series.
   const extras = table.sharedSeries();
   for (const hostId of catalogue.hostIds()) {
@@ -155,18 +150,13 @@ function* countAll(
   return { tally, otherHostIds: [...others, ...evicted.otherHostIds].sort() };
 }
 
-/** Returns the hosts in memory that are not counted: those of rules, the excluded ones, and those with another's `instance`. */
-function otherHosts(
-  catalogue: Catalogue,
-  ofEvicted: ReadonlySet<string>,
-  excluded: CountOptions["excluded"],
-): Set<string> {
+/** Returns the hosts in memory that are not counted: those of rules, with retired series, or with another's `instance`. */
+function otherHosts(catalogue: Catalogue, ofEvicted: ReadonlySet<string>): Set<string> {
   const { table } = catalogue;
-  const isLeftOut = (hostId: string): boolean => isUnlistedHost(hostId) || excluded?.(hostId) === true;
-  const others = new Set(catalogue.hostIds().filter(isLeftOut));
+  const others = new Set(catalogue.hostIds().filter((hostId) => isUncounted(catalogue, hostId)));
   const taken = new Set<string>();
   const take = (hostId: string, value: string): void => {
-    if (isLeftOut(hostId)) return;
+    if (isUncounted(catalogue, hostId)) return;
     if (taken.has(value) || ofEvicted.has(value)) others.add(hostId);
     taken.add(value);
   };
