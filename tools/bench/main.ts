@@ -21,6 +21,7 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
   },
   libraries: { script: "./libraries.ts", about: "the short benchmark of each library" },
   long: { script: "./long/main.ts", about: "a month and a year of history in mon and VictoriaMetrics" },
+  overload: { script: "./shapes/overload.ts", about: "ten times the data that fits, under a memory limit" },
   raft: { script: "./raft/main.ts", about: "@mon/raft beside etcd and HashiCorp's Raft" },
   refresh: {
     script: "./refresh/main.ts",

@@ -8,7 +8,7 @@ import { TempDirectory } from "../../harness/temp-directory.ts";
 import { root } from "../../setup.mjs";
 import { whole } from "../figures.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
-import { integerOption, UsageError } from "../options.ts";
+import { integerOption } from "../options.ts";
 import { startCluster } from "../queries/fleet/cluster.ts";
 import { urlOf } from "../queries/fleet/run.ts";
 import { startMon, startVictoriaMetrics } from "../queries/servers.ts";
@@ -17,7 +17,7 @@ import { renderShapes, type ShapeCase } from "./page.ts";
 import { ShapeRequests } from "./requests.ts";
 import { runShape, type ShapeCost } from "./run.ts";
 import { Destination, grpcTo, remoteWriteTo } from "./sender.ts";
-import { type ShapeName, type ShapeSize, shapes } from "./shapes.ts";
+import { type CaseName, caseNameOf, type ShapeSize, shapeOf } from "./shapes.ts";
 
 const help = `Sends the same samples to mon and VictoriaMetrics in real time, and measures the writes and a few queries. It fails unless both have
 exactly the samples that they acknowledged.
@@ -57,8 +57,6 @@ const options = {
   write: { type: "boolean", default: false },
   help: { type: "boolean", default: false },
 } as const;
-
-type CaseName = ShapeName | "agents";
 
 const { values } = parseArgs({ options });
 if (values.help) console.log(help);
@@ -100,13 +98,8 @@ runs once. ${runs > 1 ? `The figures are medians of ${runs} runs, with their ran
   );
 }
 
-function caseNameOf(name: string): CaseName {
-  if (name === "agents" || Object.hasOwn(shapes, name)) return name as CaseName;
-  throw new UsageError(`--shapes: expected agents, ${Object.keys(shapes).join(", ")}, got ${name}`);
-}
-
 async function measure(name: CaseName, size: ShapeSize): Promise<ShapeCost[]> {
-  const shape = shapes[name === "agents" ? "devices" : name](size);
+  const shape = shapeOf(name, size);
   const requests = new ShapeRequests(shape);
   await using temp = await TempDirectory.create();
   await using stack = new AsyncDisposableStack();

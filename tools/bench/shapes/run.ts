@@ -103,19 +103,27 @@ async function ask(url: string, path: string): Promise<QueryResponse["data"]> {
 }
 
 /** Compares the count and the sum of each metric's samples with those that were acknowledged. @returns the differences */
-async function audit(shape: Shape, { url, destination }: Subject, time: number): Promise<string[]> {
+export async function audit(
+  shape: Shape,
+  { url, destination }: Omit<Subject, "pids">,
+  time: number,
+): Promise<string[]> {
   const problems: string[] = [];
+  let samples = 0;
   for (const [index, metric] of shape.metrics.entries()) {
     for (const figure of ["count", "sum"] as const) {
       const query = `sum(${figure}_over_time(${metric}[30h]))`;
       const [min, max] = [destination.totals[index]![figure], destination.totalsMax[index]![figure]];
       try {
         const found = Number((await ask(url, instantPath(query, time))).result![0]?.value[1] ?? 0);
+        if (figure === "count") samples += found;
         if (found < min || found > max) problems.push(`${query} is ${found}, but ${min} was acknowledged`);
       } catch (error) {
         problems.push(`${query}: ${(error as Error).message}`);
       }
     }
   }
+  if (problems.length === 0 && samples < destination.acknowledged)
+    problems.push(`${samples} samples are stored, but ${destination.acknowledged} were acknowledged`);
   return problems;
 }

@@ -17,6 +17,8 @@ export interface Total {
 interface Failure {
   readonly reason: string;
   readonly isFinal: boolean;
+  /** The samples that were stored nevertheless. */
+  readonly stored?: number;
 }
 
 /** Sends one request. `body` is its form for remote write. */
@@ -26,11 +28,15 @@ const retry = { tries: 20, delayMsMin: 60, delayMsMax: 2_000 } as const;
 
 export function remoteWriteTo(url: string): Transport {
   const client = new Client(url);
-  return async (_, body) => {
+  return async (samples, body) => {
     const reply = await client.write(body);
-    return "failure" in reply
-      ? { reason: reply.failure, isFinal: /^4(?!29)\d\d /.test(reply.failure) }
-      : undefined;
+    if (!("failure" in reply)) return undefined;
+    const rejected = Number(/^400 (\d+) samples? rejected/.exec(reply.failure)?.[1] ?? samples.length);
+    return {
+      reason: reply.failure,
+      isFinal: /^4(?!29)\d\d /.test(reply.failure),
+      stored: samples.length - rejected,
+    };
   };
 }
 
@@ -55,9 +61,9 @@ export function grpcTo(url: string, shape: Shape): Transport {
       };
     });
     try {
-      const { rejections, refusals } = (await client.push({ reports })).outcome!;
+      const { rejections, refusals, samplesStored } = (await client.push({ reports })).outcome!;
       const [problem] = [...refusals, ...rejections];
-      return problem && { reason: problem.message, isFinal: refusals.length === 0 };
+      return problem && { reason: problem.message, isFinal: refusals.length === 0, stored: samplesStored };
     } catch (error) {
       return { reason: String(error), isFinal: false };
     }
@@ -71,6 +77,9 @@ export class Destination {
   readonly totalsMax: readonly Total[];
   /** The reason for each request that was retried or rejected. */
   readonly failures: string[] = [];
+  /** The samples of all requests, and those of them that were acknowledged. */
+  sent = 0;
+  acknowledged = 0;
   readonly #shape: Shape;
   readonly #transports: readonly Transport[];
   readonly #queues = Array.from({ length: shards }, (): Promise<void> => Promise.resolve());
@@ -94,8 +103,11 @@ export class Destination {
 
   async #send(samples: readonly ShapeSample[], body: Buffer): Promise<void> {
     this.#count(samples, this.totalsMax);
+    this.sent += samples.length;
     for (let tries = 1; ; tries++) {
       const failure = await this.#transports[this.#requests++ % this.#transports.length]!(samples, body);
+      if (failure?.isFinal !== false)
+        this.acknowledged += failure === undefined ? samples.length : (failure.stored ?? 0);
       if (failure === undefined) return this.#count(samples, this.totals);
       this.failures.push(failure.reason);
       if (failure.isFinal) return;

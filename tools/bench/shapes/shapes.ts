@@ -1,5 +1,7 @@
 /** Data that is shaped neither like node_exporters nor like Kubernetes. */
 
+import { UsageError } from "../options.ts";
+
 export type LabelSet = Readonly<Record<string, string>>;
 
 /** Sources that each send some series with one timestamp. */
@@ -99,7 +101,17 @@ export const shapes = {
   }),
 } as const;
 
-export type ShapeName = keyof typeof shapes;
+/** `agents` are devices that report by gRPC. */
+export type CaseName = keyof typeof shapes | "agents";
+
+export function caseNameOf(name: string): CaseName {
+  if (name === "agents" || Object.hasOwn(shapes, name)) return name as CaseName;
+  throw new UsageError(`--shapes: expected agents, ${Object.keys(shapes).join(", ")}, got ${name}`);
+}
+
+export function shapeOf(name: CaseName, size: ShapeSize): Shape {
+  return shapes[name === "agents" ? "devices" : name](size);
+}
 
 function hexOf(number: number): string {
   return (Math.imul(number + 1, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");

@@ -53,8 +53,8 @@ const generationsMax = 3;
 const definedRoomMax = 2 ** 30;
 /** A generation has room for this many values of each series that it defines. */
 const scrapesPerGeneration = 15;
-/** What the report of a small host takes in the journal. */
-const reportBytesMin = 64;
+/** The least that a report takes in the journal. */
+const reportBytesMin = 48;
 
 /** Adds writes to the catalogue and the journal, applies back-pressure, and starts a new generation when one is full or old. */
 export class Writer {
