@@ -1,5 +1,6 @@
+import type { SequentialMap } from "@mon/base/internal";
 import { type Partition, StoreError } from "@mon/store";
-import type { Catalogue, Expiry, HostRecords, PackResult, Piece, PieceName } from "@mon/store/internal";
+import type { Catalogue, Expiry, PackResult, Piece, PieceName } from "@mon/store/internal";
 import { BatchLog } from "./database/batch-log.ts";
 import type { Database } from "./database/database.ts";
 import { endOfSpace, hostKey, singleKey, space } from "./database/key.ts";
@@ -106,7 +107,7 @@ export class Contents {
   readonly batches: BatchLog;
   readonly #flusher: Flusher;
   readonly #end = new AbortController();
-  readonly #hosts: HostRecords<WriterHost>;
+  readonly #hosts: SequentialMap<WriterHost>;
   readonly #cache: HostCache;
   /** The hosts of the imports of chunks that are under way. */
   readonly #importing: string[] = [];

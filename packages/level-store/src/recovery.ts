@@ -1,9 +1,9 @@
+import { SequentialMap } from "@mon/base/internal";
 import { StoreError } from "@mon/store";
 import {
   allTime,
   beginsWithInstance,
   Catalogue,
-  HostRecords,
   hasInstance,
   RetiredSeries,
   type StoreLimits,
@@ -58,7 +58,7 @@ export interface Recovered {
   readonly trimmedMs: number;
   /** The hosts whose records have enough series to retire, such as those of earlier releases. */
   readonly retirableHostIds: readonly string[];
-  readonly hosts: HostRecords<WriterHost>;
+  readonly hosts: SequentialMap<WriterHost>;
   readonly catalogue: Catalogue;
   /** The losses that were already recorded, and those that this recovery has found. */
   readonly onRecord: readonly Loss[];
@@ -100,7 +100,7 @@ class Recovery {
   readonly #deps: RecoveryDeps;
   readonly #database: Database;
   readonly #catalogue: Catalogue;
-  readonly #hosts = new HostRecords<WriterHost>();
+  readonly #hosts = new SequentialMap<WriterHost>();
   readonly #unreadable: string[] = [];
   readonly #retirableHostIds: string[] = [];
   /** The timestamps of fragments whose series were defined in a lost record. */

@@ -1,4 +1,5 @@
-import type { Catalogue, HostRecords, Trimmed, TrimResult } from "@mon/store/internal";
+import type { SequentialMap } from "@mon/base/internal";
+import type { Catalogue, Trimmed, TrimResult } from "@mon/store/internal";
 import { firstKeyAfterPartition, rangeOfEnded } from "./chunks/chunk-key.ts";
 import type { Batch } from "./database/batch.ts";
 import type { BatchLog } from "./database/batch-log.ts";
@@ -13,7 +14,7 @@ import type { WriterHost } from "./write/writer-host.ts";
 export interface TrimDeps {
   readonly database: Database;
   readonly catalogue: Catalogue;
-  readonly hosts: HostRecords<WriterHost>;
+  readonly hosts: SequentialMap<WriterHost>;
   readonly cache: HostCache;
   readonly journal: Journal;
   readonly batches: BatchLog;

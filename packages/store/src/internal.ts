@@ -27,8 +27,8 @@ export {
 export { endsSeries, isOldEnough } from "./catalogue/ended-series.ts";
 export type { HostOutline } from "./catalogue/evicted-hosts.ts";
 export { type HostArchive, latestOfHosts, type StoredSeries } from "./catalogue/host-archive.ts";
+export { hostHash } from "./catalogue/host-hash.ts";
 export { listHostsWhole, listMatchingHosts } from "./catalogue/host-list.ts";
-export { HostRecords, hostHash } from "./catalogue/host-records.ts";
 export { HostState } from "./catalogue/host-state.ts";
 export { isKeyBefore } from "./catalogue/key-order.ts";
 export { countHost, countLabels } from "./catalogue/label-counts.ts";

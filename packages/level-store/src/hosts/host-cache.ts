@@ -59,14 +59,12 @@ export class HostCache {
   }
 
   /** Returns each fragment's host, with undefined for new hosts. The whole result is undefined if a host must be loaded first. */
-  hostsOf(
-    fragments: readonly Pick<Fragment, "hostId" | "hostHash">[],
-  ): (WriterHost | undefined)[] | undefined {
+  hostsOf(fragments: readonly Pick<Fragment, "hostId">[]): (WriterHost | undefined)[] | undefined {
     const { catalogue, hosts } = this.#deps;
     const known = new Array<WriterHost | undefined>(fragments.length);
     for (let i = 0; i < fragments.length; i++) {
-      const { hostId, hostHash } = fragments[i]!;
-      known[i] = hosts.get(hostId, hostHash);
+      const { hostId } = fragments[i]!;
+      known[i] = hosts.get(hostId);
       if (known[i] === undefined && catalogue.evicted.has(hostId)) return undefined;
     }
     return known;

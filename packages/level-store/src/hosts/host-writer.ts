@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { SequentialMap } from "@mon/base/internal";
 import { seriesKey } from "@mon/store";
-import type { Catalogue, HostRecords } from "@mon/store/internal";
+import type { Catalogue } from "@mon/store/internal";
 import type { Batch } from "../database/batch.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import { hostKey, space } from "../database/key.ts";
@@ -12,7 +13,7 @@ import { catalogueKey, encodeHostState, encodeSeries } from "./host-record.ts";
 
 export interface HostWriterDeps {
   readonly catalogue: Catalogue;
-  readonly hosts: HostRecords<WriterHost>;
+  readonly hosts: SequentialMap<WriterHost>;
   readonly journal: Journal;
   readonly batches: BatchLog;
 }

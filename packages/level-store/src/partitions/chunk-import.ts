@@ -1,5 +1,6 @@
+import type { SequentialMap } from "@mon/base/internal";
 import { Chunk, type Partition, StoreError } from "@mon/store";
-import type { Catalogue, HostRecords, Piece } from "@mon/store/internal";
+import type { Catalogue, Piece } from "@mon/store/internal";
 import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { chunkKey, noteKeyOf } from "../chunks/chunk-key.ts";
 import { encodeUnpacked } from "../chunks/chunk-records.ts";
@@ -16,7 +17,7 @@ import { hostOf, type WriterHost } from "../write/writer-host.ts";
 import { isOnlyInSegments } from "./partition-chunks.ts";
 
 export interface ChunkImportDeps extends HostWriterDeps {
-  readonly hosts: HostRecords<WriterHost>;
+  readonly hosts: SequentialMap<WriterHost>;
   readonly cache: HostCache;
   readonly database: Database;
   readonly head: Head;
@@ -74,7 +75,7 @@ function chunkOf({ bytes }: Piece, { hostId, blockStartMs }: Partition): Chunk {
 
 /** Records a chunk's series and last values. @returns whether there is anything new */
 function observe(
-  { catalogue, hosts }: { readonly catalogue: Catalogue; readonly hosts: HostRecords<WriterHost> },
+  { catalogue, hosts }: { readonly catalogue: Catalogue; readonly hosts: SequentialMap<WriterHost> },
   hostId: string,
   chunk: Chunk,
 ): boolean {

@@ -1,4 +1,5 @@
 /** A series that is new to the catalogue may be a retired one. These functions look it up, so that it counts once and is not refused. */
+import type { SequentialMap } from "@mon/base/internal";
 import {
   decodeSamples,
   type Fragment,
@@ -10,7 +11,6 @@ import {
 import {
   type Catalogue,
   countOfPostings,
-  type HostRecords,
   type HostState,
   hasInstance,
   murmur3,
@@ -21,7 +21,7 @@ import { noteChange, type WriterHost } from "../write/writer-host.ts";
 import { anyOf, type RetiredSearchDeps, searchRetired } from "./retired-search.ts";
 
 export interface ResumptionDeps extends RetiredSearchDeps {
-  readonly hosts: HostRecords<WriterHost>;
+  readonly hosts: SequentialMap<WriterHost>;
   readonly cache: Pick<HostCache, "load">;
   readonly now: () => number;
   /** Runs a task exclusively with all other maintenance tasks. */

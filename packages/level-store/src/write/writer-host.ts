@@ -1,5 +1,6 @@
+import type { SequentialMap } from "@mon/base/internal";
 import { blockMs, blockStart, type Series } from "@mon/store";
-import type { HostRecords, HostState, Layout, SampleSlots, SeriesDictionary } from "@mon/store/internal";
+import type { HostState, Layout, SampleSlots, SeriesDictionary } from "@mon/store/internal";
 import { slotNote } from "@mon/store/internal";
 import type { Generation, GenerationHost } from "../head/generation.ts";
 import { assertHostId } from "../host-blocks.ts";
@@ -128,17 +129,17 @@ export class WriterHost {
 }
 
 /** Returns the host with this id, and creates it if necessary. @throws {RangeError} if the id is invalid */
-export function hostOf(hosts: HostRecords<WriterHost>, hostId: string, hash?: number): WriterHost {
-  let host = hosts.get(hostId, hash);
+export function hostOf(hosts: SequentialMap<WriterHost>, hostId: string): WriterHost {
+  let host = hosts.get(hostId);
   if (host === undefined) {
     host = new WriterHost(hostId);
-    hosts.set(host);
+    hosts.set(hostId, host);
   }
   return host;
 }
 
 /** Records that a host has to be saved again, without counting that as a use. */
-export function noteChange(hosts: HostRecords<WriterHost>, hostId: string): void {
+export function noteChange(hosts: SequentialMap<WriterHost>, hostId: string): void {
   const host = hostOf(hosts, hostId);
   host.change(host.usedMs);
 }

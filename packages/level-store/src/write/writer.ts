@@ -1,10 +1,10 @@
+import type { SequentialMap } from "@mon/base/internal";
 import type { Fragment, WriteFate } from "@mon/store";
 import {
   beginsWithInstance,
   type Catalogue,
   columnsProblem,
   fieldEnd,
-  type HostRecords,
   hasColumns,
   lastRowOf,
   payloadBytesOf,
@@ -26,7 +26,7 @@ import { hostOf, type WriterHost } from "./writer-host.ts";
 
 export interface WriterDeps {
   readonly catalogue: Catalogue;
-  readonly hosts: HostRecords<WriterHost>;
+  readonly hosts: SequentialMap<WriterHost>;
   readonly cache: HostCache;
   readonly journal: Journal;
   readonly batches: BatchLog;
@@ -244,11 +244,11 @@ export class Writer {
 
   #add(fragment: Fragment, known: WriterHost | undefined, isLimited: boolean, nowMs: number): WriteFate {
     const { catalogue, journal, hosts } = this.#deps;
-    const { hostId, hostHash, timestampMs, layout } = fragment;
+    const { hostId, timestampMs, layout } = fragment;
     let host: WriterHost;
     try {
       assertInstant(timestampMs);
-      host = known ?? hostOf(hosts, hostId, hostHash);
+      host = known ?? hostOf(hosts, hostId);
       // The catalogue has read it back.
       if (host.changes === 0 && catalogue.host(hostId) !== undefined) host.hasReturned = true;
     } catch (error) {

@@ -1,3 +1,4 @@
+import { SequentialMap } from "@mon/base/internal";
 import { StoreError } from "../errors.ts";
 import { type Fragment, fragmentFromSamples } from "../fragment/fragment.ts";
 import { slotsOf } from "../fragment/slot-fragment.ts";
@@ -122,11 +123,8 @@ export class Catalogue {
   readonly evicted: EvictedHosts = new EvictedHosts();
   /** The retired series by host id, of evicted hosts too; see {@link Catalogue.retire}. A store adds entries when it loads hosts. */
   readonly retired: Map<string, RetiredSeries> = new Map();
-  readonly #hosts: Map<string, HostState> = new Map();
-  /** The hosts by host number; undefined where a host was removed. */
-  readonly #numbered: (HostState | undefined)[] = [];
-  /** The numbers of removed hosts, which new hosts reuse. */
-  readonly #free: number[] = [];
+  /** The index of a host is its number in the table. */
+  readonly #hosts = new SequentialMap<HostState>();
   #layouts = new Layouts();
   readonly #dictionaryMemory = new DictionaryMemory();
   readonly #ordered = new OrderedIds((hostId) => this.#hosts.has(hostId));
@@ -236,7 +234,7 @@ export class Catalogue {
 
   /** A host by its number in the table. */
   hostAt(number: number): HostState {
-    return this.#numbered[number]!;
+    return this.#hosts.at(number)!;
   }
 
   /** Returns a host's state, and creates it if necessary. @throws if the host is evicted: the caller must restore it first */
@@ -248,10 +246,8 @@ export class Catalogue {
   }
 
   #add(hostId: string): HostState {
-    const number = this.#free.pop() ?? this.#numbered.length;
-    const host = new HostState(hostId, this.table, number, this.retired);
+    const host = new HostState(hostId, this.table, this.#hosts.nextIndex, this.retired);
     this.#hosts.set(hostId, host);
-    this.#numbered[number] = host;
     this.#ordered.add(hostId);
     return host;
   }
@@ -664,14 +660,11 @@ export class Catalogue {
 
   /** Forgets a host that has no series any more. */
   #drop(host: HostState): void {
-    const number = host.series.host;
     host.series.disown();
     host.isForgotten = true;
     host.dictionary?.release();
     this.#hosts.delete(host.hostId);
     if (!this.evicted.has(host.hostId)) this.retired.delete(host.hostId);
-    this.#numbered[number] = undefined;
-    this.#free.push(number);
     this.#ordered.drop();
   }
 }

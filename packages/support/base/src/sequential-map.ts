@@ -27,6 +27,15 @@ export class SequentialMap<Value extends NonNullable<unknown>> {
     return index;
   }
 
+  /** The index that the next new key gets. */
+  get nextIndex(): number {
+    return this.#free.at(-1) ?? this.#keys.length;
+  }
+
+  at(index: number): Value | undefined {
+    return this.#values[index];
+  }
+
   has(key: string): boolean {
     return this.indexOf(key) >= 0;
   }
