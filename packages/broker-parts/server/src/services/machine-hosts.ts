@@ -1,5 +1,6 @@
 import { hostResourceQueries } from "@mon/promql/host-resources";
 import type { QueryView } from "@mon/query";
+import { allTime } from "@mon/store/internal";
 import { detailNames } from "./host-details.ts";
 
 /** All words of the queries. Besides the metrics they include functions and labels, which match no series or only widen the result. */
@@ -22,6 +23,8 @@ export async function findMachineHosts(
   signal: AbortSignal,
   hostIds?: readonly string[],
 ): Promise<ReadonlySet<string> | undefined> {
-  const targets = await view.targets({ matchers, isApproximate: true, signal, ...(hostIds && { hostIds }) });
+  // Without a range, a store may decline.
+  const selector = { matchers, range: allTime, isApproximate: true, signal };
+  const targets = await view.targets(hostIds === undefined ? selector : { ...selector, hostIds });
   return targets && new Set(targets.map(({ hostId }) => hostId));
 }
