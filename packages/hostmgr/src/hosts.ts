@@ -32,7 +32,7 @@ export {
   type ScanProgress,
 } from "./discovery/scan.ts";
 export type { ProbeOutcome } from "./discovery/scan-pace.ts";
-export type { Host, HostSighting, HostState } from "./registry/host.ts";
+export type { Host, HostProfile, HostSighting, HostState } from "./registry/host.ts";
 export type { HostMonitorStats } from "./registry/host-monitor.ts";
 export { HostMonitor } from "./registry/host-monitor.ts";
 export type { HostMonitorDeps, HostMonitorOptions } from "./registry/host-monitor-options.ts";
