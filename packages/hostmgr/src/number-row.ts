@@ -14,44 +14,44 @@ export interface NumberRow {
 /** Creates a row with the initial values, in an array of its own. */
 export type NumberRowClass<Fields> = new () => NumberRow & Fields;
 
-/** Defines a class of rows. A field whose initial value is undefined holds an optional number. */
+/** Defines a class of rows. A field whose initial value is undefined holds an optional number. Up to 30 booleans share one number. */
 export function defineNumberRow<Fields extends { [Name in keyof Fields]: number | boolean | undefined }>(
   initial: Fields,
 ): NumberRowClass<Fields> {
-  const values: (number | boolean | undefined)[] = Object.values(initial);
   // An array that has held a fraction keeps its elements as unboxed doubles.
   const template = [0.5];
-  for (const [index, value] of values.entries()) template[index] = Number(value);
   class Row implements NumberRow {
     numbers: number[] = template.slice();
     at = 0;
   }
-  for (const [index, name] of Object.keys(initial).entries())
-    Object.defineProperty(Row.prototype, name, accessorsOf(values[index], index));
+  let length = 0;
+  let flags: { readonly index: number; count: number } | undefined;
+  for (const [name, value] of Object.entries<number | boolean | undefined>(initial)) {
+    if (typeof value !== "boolean") {
+      template[length] = Number(value);
+      Object.defineProperty(Row.prototype, name, (value === undefined ? optionalAt : numberAt)(length++));
+      continue;
+    }
+    flags ??= { index: length++, count: 0 };
+    template[flags.index] = (flags.count === 0 ? 0 : template[flags.index]!) | (Number(value) << flags.count);
+    Object.defineProperty(Row.prototype, name, flagAt(flags.index, 1 << flags.count++));
+  }
   // The loop has defined the fields.
   return Row as NumberRowClass<Fields>;
 }
 
-function accessorsOf(initial: number | boolean | undefined, index: number): PropertyDescriptor {
-  function set(this: NumberRow, value: number): void {
-    this.numbers[this.at + index] = value;
-  }
-  if (typeof initial === "number")
-    return {
-      get(this: NumberRow): number {
-        return this.numbers[this.at + index]!;
-      },
-      set,
-    };
-  if (typeof initial === "boolean")
-    return {
-      get(this: NumberRow): boolean {
-        return this.numbers[this.at + index] === 1;
-      },
-      set(this: NumberRow, value: boolean): void {
-        this.numbers[this.at + index] = value ? 1 : 0;
-      },
-    };
+function numberAt(index: number): PropertyDescriptor {
+  return {
+    get(this: NumberRow): number {
+      return this.numbers[this.at + index]!;
+    },
+    set(this: NumberRow, value: number): void {
+      this.numbers[this.at + index] = value;
+    },
+  };
+}
+
+function optionalAt(index: number): PropertyDescriptor {
   return {
     get(this: NumberRow): number | undefined {
       const value = this.numbers[this.at + index]!;
@@ -59,6 +59,18 @@ function accessorsOf(initial: number | boolean | undefined, index: number): Prop
     },
     set(this: NumberRow, value: number = Number.NaN): void {
       this.numbers[this.at + index] = value;
+    },
+  };
+}
+
+function flagAt(index: number, mask: number): PropertyDescriptor {
+  return {
+    get(this: NumberRow): boolean {
+      return (this.numbers[this.at + index]! & mask) !== 0;
+    },
+    set(this: NumberRow, isSet: boolean): void {
+      const flags = this.numbers[this.at + index]!;
+      this.numbers[this.at + index] = isSet ? flags | mask : flags & ~mask;
     },
   };
 }

@@ -1,24 +1,51 @@
-import { defineNumberRow, type HostKind, type HostOrigin, type ReportRhythm } from "@mon/hostmgr/internal";
+import {
+  defineNumberRow,
+  type HostKind,
+  type HostOrigin,
+  type NumberRowClass,
+  type ReportRhythm,
+} from "@mon/hostmgr/internal";
 import type { FailedTargets } from "./life-sign.ts";
 import { isLocalName } from "./report-inspection.ts";
-import { type Channel, noLabels, type Route, routeNumbers, type SenderLabels } from "./senders/route.ts";
+import {
+  type Channel,
+  noLabels,
+  type Route,
+  type RouteNumbers,
+  routeNumbers,
+  type SenderLabels,
+} from "./senders/route.ts";
 
 const never = Number.NEGATIVE_INFINITY;
 
-const HeardRow = defineNumberRow({
+interface HeardNumbers extends RouteNumbers {
+  heardMs: number;
+  seenMs: number;
+  newestTimestampMs: number;
+  /** The start of the current period of inspections, the first signature that was inspected in it, and the last report's layout. */
+  inspectedMs: number;
+  signature: number;
+  layoutSerial: number;
+  hasLocalName: boolean;
+  /** Whether the sender's protocol has identified the host as a process or a pod. */
+  isInstance: boolean;
+  isForwarded: boolean;
+  isWitness: boolean;
+}
+
+const HeardRow: NumberRowClass<HeardNumbers> = defineNumberRow<HeardNumbers>({
   ...routeNumbers,
   heardMs: never,
   seenMs: never,
   newestTimestampMs: never,
-  /** The start of the current period of inspections, the first signature that was inspected in it, and the last report's layout. */
   inspectedMs: never,
   signature: 0,
   layoutSerial: 0,
-  /** A sum of {@link flags}. */
-  flags: 0,
+  hasLocalName: false,
+  isInstance: false,
+  isForwarded: false,
+  isWitness: false,
 });
-
-const flags = { hasLocalName: 1, isInstance: 2, isForwarded: 4, isWitness: 8 } as const;
 
 /** The state that a host needs only if its reports are unusual. */
 class RareState {
@@ -53,45 +80,12 @@ export class HeardHost extends HeardRow implements Route {
   constructor(hostId: string) {
     super();
     this.hostId = hostId;
-    this.#set(flags.hasLocalName, isLocalName(hostId));
+    this.hasLocalName = isLocalName(hostId);
   }
 
   /** Returns {@link rare}, which it creates if necessary. */
   ensureRare(): RareState {
     this.rare ??= new RareState();
     return this.rare;
-  }
-
-  get hasLocalName(): boolean {
-    return (this.flags & flags.hasLocalName) !== 0;
-  }
-
-  /** Whether the sender's protocol has identified the host as a process or a pod. */
-  get isInstance(): boolean {
-    return (this.flags & flags.isInstance) !== 0;
-  }
-
-  set isInstance(isSet: boolean) {
-    this.#set(flags.isInstance, isSet);
-  }
-
-  get isForwarded(): boolean {
-    return (this.flags & flags.isForwarded) !== 0;
-  }
-
-  set isForwarded(isSet: boolean) {
-    this.#set(flags.isForwarded, isSet);
-  }
-
-  get isWitness(): boolean {
-    return (this.flags & flags.isWitness) !== 0;
-  }
-
-  set isWitness(isSet: boolean) {
-    this.#set(flags.isWitness, isSet);
-  }
-
-  #set(flag: number, isSet: boolean): void {
-    this.flags = isSet ? this.flags | flag : this.flags & ~flag;
   }
 }

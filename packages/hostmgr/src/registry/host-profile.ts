@@ -12,6 +12,7 @@ export const profileLabel = "__profile__";
 const labelsMax = 64;
 const labelValueLengthMax = 2_048;
 
+const closeShare = 0.001;
 const noNames: readonly string[] = [];
 const nameLists = new Interner<readonly string[]>();
 const profiles = new Interner<HostProfile | undefined>();
@@ -42,7 +43,8 @@ export function profileAfter(
     mixedUntilMs: undefined,
   };
   const strongest = strongerKind(before.kind, shown);
-  const sinceMs = before.firstReportMs ?? atMs;
+  const sinceMs =
+    before.firstReportMs ?? (strongest === "sender" ? firstReportMsAt(atMs, shortLivedMs) : atMs);
   const kind = strongest === "sender" && atMs - sinceMs >= shortLivedMs ? "machine" : strongest;
   const firstReportMs = kind === "sender" ? sinceMs : undefined;
   // A machine that is also probed remains a machine when its own reports stop.
@@ -58,6 +60,21 @@ export function profileAfter(
     profile.origin = origin;
     profile.sender = sender;
   });
+}
+
+/** The last time of a first report. */
+let lastFirstReportMs = Number.NEGATIVE_INFINITY;
+
+/** Senders that begin within a thousandth of `shortLivedMs` get the same time, so that they can share a profile. */
+function firstReportMsAt(atMs: number, shortLivedMs: number): number {
+  if (atMs < lastFirstReportMs || atMs - lastFirstReportMs > shortLivedMs * closeShare)
+    lastFirstReportMs = atMs;
+  return lastFirstReportMs;
+}
+
+/** Whether two durations are equal within a thousandth, or are both unknown. */
+export function areClose(aMs: number | undefined, bMs: number | undefined): boolean {
+  return aMs === undefined || bMs === undefined ? aMs === bMs : Math.abs(aMs - bMs) <= aMs * closeShare;
 }
 
 type ProfileDraft = { -readonly [Name in keyof HostProfile]: HostProfile[Name] };
@@ -95,7 +112,7 @@ function isSameProfile(a: HostProfile, b: HostProfile): boolean {
 }
 
 function isSameRhythm(a: HostProfile["rhythm"], b: HostProfile["rhythm"]): boolean {
-  return a?.intervalMs === b?.intervalMs && a?.silentAfterMs === b?.silentAfterMs;
+  return areClose(a?.intervalMs, b?.intervalMs) && areClose(a?.silentAfterMs, b?.silentAfterMs);
 }
 
 /**

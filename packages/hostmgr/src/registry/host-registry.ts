@@ -20,7 +20,7 @@ import {
   stripMax,
   transitionsMax,
 } from "./host.ts";
-import { splitRecordLabels, withLabels } from "./host-profile.ts";
+import { areClose, splitRecordLabels, withLabels } from "./host-profile.ts";
 import type { HostRecord } from "./host-record.ts";
 import { Interner } from "./interner.ts";
 import { type HostHandover, type Takeover, takenOver } from "./takeover.ts";
@@ -39,6 +39,8 @@ const followingIntervals = 1.25;
 /** The lease of a host's reports may begin this many milliseconds early, and at most this share of its duration. */
 const sharedLeaseMs = 1_000;
 const sharedLeaseShare = 0.0001;
+/** The time of a report in a regular {@link Reporting} may be off by this many milliseconds. */
+const sharedReportMs = 100;
 
 /** A transition, with the host. */
 export interface RegistryTransition extends HostTransition {
@@ -236,7 +238,7 @@ export class HostRegistry {
   report(key: string, reporting: Reporting | undefined): void {
     const host = this.#editKey(key);
     if (host === undefined) return;
-    if (!isSameReporting(reporting, this.#lastReporting)) this.#lastReporting = reporting;
+    if (!standsFor(this.#lastReporting, reporting)) this.#lastReporting = reporting;
     host.reporting = this.#lastReporting;
     host.lastReportMs = Math.max(host.lastReportMs ?? 0, reporting?.lastMs ?? 0) || undefined;
   }
@@ -553,12 +555,13 @@ function lastTransitionOf({ key, transitions, maintenance }: Host): RegistryTran
   return { seq, from, to, reason, evidence, atMs, key, isInMaintenance: maintenance !== undefined };
 }
 
-function isSameReporting(a: Reporting | undefined, b: Reporting | undefined): boolean {
+/** The times of a host that reports normally are not kept up to date, so those of a slightly earlier host serve as well. */
+function standsFor(shared: Reporting | undefined, own: Reporting | undefined): boolean {
+  if (shared === undefined || own === undefined || shared.is !== own.is || shared.behindMs !== own.behindMs)
+    return false;
+  if (own.is !== "regular") return shared.lastMs === own.lastMs && shared.intervalMs === own.intervalMs;
   return (
-    a?.lastMs === b?.lastMs &&
-    a?.is === b?.is &&
-    a?.intervalMs === b?.intervalMs &&
-    a?.behindMs === b?.behindMs
+    Math.abs(own.lastMs - shared.lastMs) <= sharedReportMs && areClose(shared.intervalMs, own.intervalMs)
   );
 }
 

@@ -1,19 +1,27 @@
+const bucketsMin = 16;
+/** The last key that was hashed. A host is usually looked up in several maps in a row. */
+const hashed: { key: string | undefined; hash: number } = { key: undefined, hash: 0 };
+
 /**
  * A map of hosts or alerts that is fast when the same key is used again, or when keys are used in the order in which they were added. A fleet
  * reports in turn, and is scanned in that order, so both are the rule. A lookup in a `Map` of 100,000 strings misses the CPU's cache several
  * times, and would cost more than all other work for a report.
  *
+ * Other lookups use a chained hash table in typed arrays, which takes a quarter of the memory of a `Map`.
+ *
  * Its order of iteration is undefined. An iteration may miss entries that are added meanwhile.
  */
 export class SequentialMap<Value extends NonNullable<unknown>> {
-  readonly #indexes = new Map<string, number>();
+  /** For each bucket the first entry, and for each entry the next one of its bucket, as an index plus 1. The length is a power of two. */
+  #heads = new Int32Array(bucketsMin);
+  #next = new Int32Array(bucketsMin);
   readonly #keys: (string | undefined)[] = [];
   readonly #values: (Value | undefined)[] = [];
   readonly #free: number[] = [];
   #last = 0;
 
   get size(): number {
-    return this.#indexes.size;
+    return this.#keys.length - this.#free.length;
   }
 
   /** Returns the index of a key, or −1. Indexes are dense, and that of a deleted key is reused. */
@@ -21,9 +29,8 @@ export class SequentialMap<Value extends NonNullable<unknown>> {
     const keys = this.#keys;
     const last = this.#last;
     if (last < keys.length && keys[last] === key) return last;
-    const index = last + 1 < keys.length && keys[last + 1] === key ? last + 1 : this.#indexes.get(key);
-    if (index === undefined) return -1;
-    this.#last = index;
+    const index = last + 1 < keys.length && keys[last + 1] === key ? last + 1 : this.#find(key);
+    if (index >= 0) this.#last = index;
     return index;
   }
 
@@ -50,8 +57,9 @@ export class SequentialMap<Value extends NonNullable<unknown>> {
     let index = this.indexOf(key);
     if (index < 0) {
       index = this.#last = this.#free.pop() ?? this.#keys.length;
-      this.#indexes.set(key, index);
+      if (index === this.#next.length) this.#resize(2 * index);
       this.#keys[index] = key;
+      this.#link(key, index);
     }
     this.#values[index] = value;
     return index;
@@ -60,11 +68,12 @@ export class SequentialMap<Value extends NonNullable<unknown>> {
   delete(key: string): boolean {
     const index = this.indexOf(key);
     if (index < 0) return false;
-    this.#indexes.delete(key);
+    this.#unlink(key, index);
     this.#keys[index] = this.#values[index] = undefined;
     this.#free.push(index);
     if (this.size > 0) return true;
     this.#keys.length = this.#values.length = this.#free.length = this.#last = 0;
+    if (this.#next.length > bucketsMin) this.#resize(bucketsMin);
     return true;
   }
 
@@ -83,6 +92,48 @@ export class SequentialMap<Value extends NonNullable<unknown>> {
 
   values(): IterableIterator<Value> {
     return new DefinedItems(this.#values);
+  }
+
+  #find(key: string): number {
+    if (this.#keys.length === 0) return -1;
+    let index = this.#heads[this.#bucketOf(key)]! - 1;
+    while (index >= 0 && this.#keys[index] !== key) index = this.#next[index]! - 1;
+    return index;
+  }
+
+  #link(key: string, index: number): void {
+    const bucket = this.#bucketOf(key);
+    this.#next[index] = this.#heads[bucket]!;
+    this.#heads[bucket] = index + 1;
+  }
+
+  #unlink(key: string, index: number): void {
+    let links = this.#heads;
+    let at = this.#bucketOf(key);
+    while (links[at] !== index + 1) {
+      at = links[at]! - 1;
+      links = this.#next;
+    }
+    links[at] = this.#next[index]!;
+  }
+
+  #resize(buckets: number): void {
+    this.#heads = new Int32Array(buckets);
+    this.#next = new Int32Array(buckets);
+    this.forEach((_, key, index) => {
+      this.#link(key, index);
+    });
+  }
+
+  #bucketOf(key: string): number {
+    if (key !== hashed.key) {
+      // FNV-1a, whose high bits are then mixed into the low ones.
+      let hash = 0x811c_9dc5 | 0;
+      for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x0100_0193);
+      hashed.key = key;
+      hashed.hash = hash ^ (hash >>> 15);
+    }
+    return hashed.hash & (this.#heads.length - 1);
   }
 }
 

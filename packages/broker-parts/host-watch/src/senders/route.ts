@@ -82,7 +82,7 @@ export function senderLabelsOf(shared: ReadonlyMap<string, string>): SenderLabel
 }
 
 /** The times of a route. They are monotonic, except for the timestamp. */
-interface RouteNumbers {
+export interface RouteNumbers {
   timestampMs: number;
   arrivalMs: number;
   dueMs: number;
