@@ -71,7 +71,7 @@ import {
 import { listPartitions } from "./partitions/partition-list.ts";
 import { literalsOf } from "./query/part-filter.ts";
 import { Reads } from "./reads.ts";
-import { latestWithRetired, metricsWithRetired } from "./retirement/retired-reads.ts";
+import { latestWithRetired } from "./retirement/retired-reads.ts";
 import { type DiskUsage, diskUsageMeter, type LevelStoreStats, statsOf } from "./stats.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { ChunkMaker } from "./threads/chunk-maker.ts";
@@ -412,7 +412,13 @@ export class LevelStore extends BaseStore implements CompleteStore {
   }
 
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
-    return metricsWithRetired(this.#readable().retired, selector);
+    const reads = this.#reads();
+    try {
+      return await reads.metrics(selector);
+    } catch (error) {
+      selector.signal?.throwIfAborted();
+      throw this.#readFailure(error);
+    }
   }
 
   override async labelCounts(signal?: AbortSignal, memory?: MemoryAccount): Promise<LabelCounts> {

@@ -4,6 +4,8 @@ import {
   type ColumnSlice,
   type HostRuns,
   type HostSeries,
+  Kind,
+  type MetricEntry,
   type ReadRequest,
   type SampleSelector,
   type SeriesSelector,
@@ -36,9 +38,16 @@ import { type ReadDeps, readColumns } from "./chunks/slice-reader.ts";
 import type { Database } from "./database/database.ts";
 import type { Journal } from "./journal/journal.ts";
 import { PartFilter } from "./query/part-filter.ts";
-import { listLabelValues, listSeries, listTargets, type SelectDeps, selectTogether } from "./query/select.ts";
+import {
+  listLabelNames,
+  listLabelValues,
+  listSeries,
+  listTargets,
+  type SelectDeps,
+  selectTogether,
+} from "./query/select.ts";
 import { listUsage } from "./query/usage.ts";
-import { type RetiredReadDeps, seriesWithRetired } from "./retirement/retired-reads.ts";
+import { metricsWithRetired, type RetiredReadDeps, seriesWithRetired } from "./retirement/retired-reads.ts";
 import type { Segment, SegmentList } from "./segments/segment-list.ts";
 import { partOf } from "./segments/series-parts.ts";
 import { takeSnapshot } from "./snapshot/take-snapshot.ts";
@@ -135,6 +144,27 @@ export class Reads {
       listValuesInMemory(catalogue, label, selector, hold),
     );
     return listed ?? (await this.#fromIndex(selector, (value) => value, valuesIn));
+  }
+
+  async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
+    const { catalogue, retired } = this.#contents;
+    const { range, matchers = [] } = selector;
+    // Without a range or conditions on labels, the catalogue knows the label names of evicted hosts.
+    const readsBack = range !== undefined || matchers.some(({ label }) => label !== "__name__");
+    const isCostly = readsBack && catalogue.series - catalogue.seriesInMemory > readBackSeriesMax;
+    if (selector.isForLabelNames && isCostly && !namesFewHosts(selector) && !this.mayHaveChunks(selector)) {
+      const namesIn = async (within: TimeRange): Promise<string[] | undefined> => {
+        const names = await listLabelNames(this.#searchDeps(selector), { ...selector, range: within });
+        return names && [...names];
+      };
+      const names = await (range === undefined
+        ? this.#fromIndex(selector, (name) => name, namesIn)
+        : namesIn(range));
+      const labelNames = names?.filter((name) => name !== "").sort();
+      if (labelNames !== undefined)
+        return names!.length === 0 ? [] : [{ name: "", kind: Kind.gauge, series: 0, labelNames }];
+    }
+    return await metricsWithRetired(retired, selector);
   }
 
   /** Counts the hosts that are wholly in memory from the catalogue's index, and the others from the segments and the head. */
@@ -293,6 +323,8 @@ export class Reads {
 
 /** One search holds about 200 bytes for each series of pods. More are listed in pages, which takes several times as long. */
 const searchedSeriesMax = 2_000_000;
+/** Up to this many series that are not in memory are listed to find their label names. */
+const readBackSeriesMax = 8_192;
 /** Listing the series of up to this many hosts costs less than a pass over the series of all. */
 const fewHostsMax = 256;
 

@@ -181,3 +181,34 @@ it("prefers the indexes to the last values while many recent hosts are evicted",
   nowMs += hourMs;
   expect(store.isLatestCostly).toBe(false);
 });
+
+it.each([0, 4_096])(
+  "finds the label names of a range in the indexes, with unindexedShapesMax %i",
+  async (unindexedShapesMax) => {
+    let nowMs = t0;
+    const options = { hostIdleMs: 1, unindexedShapesMax };
+    const store = await openStore(await temporaryDirectory(), { now: () => nowMs, options });
+    const one = (hostId: string, timestampMs: number, labels: Record<string, string>) =>
+      fragmentFromSamples(hostId, timestampMs, [{ name: hostId, labels, value: 1 }]);
+    await store.write([
+      ...devices(5_000),
+      one("old", t0 - 9 * hourMs, { past: "x" }),
+      one("rare", t0, { host: "h", zone: "z" }),
+    ]);
+    nowMs += 1_000;
+    await store.pack(allTime.endMs);
+    await store.write([one("new", t0, { fresh: "x" })]);
+    using readBack = vi.spyOn(StoredHosts.prototype, "read");
+    const namesOf = async (selector: SeriesSelector) =>
+      (await store.metrics({ ...selector, isForLabelNames: true })).map(({ labelNames }) =>
+        labelNames.join(),
+      );
+
+    const range = { startMs: t0 - hourMs, endMs: t0 };
+    expect(await namesOf({ range })).toEqual(["fresh,host,instance,site,zone"]);
+    expect(await namesOf({ range: allTime })).toEqual(["fresh,host,instance,past,site,zone"]);
+    expect(await namesOf({ matchers: [is("past", "x")] })).toEqual(["past"]);
+    expect(await namesOf({ range, matchers: [is("past", "x")] })).toEqual([]);
+    expect(readBack).not.toHaveBeenCalled();
+  },
+);

@@ -5,9 +5,11 @@ import type { HeadPart } from "../head/head-index.ts";
 import type { HeadRequest } from "../head/head-selector.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import type { SeriesPart, Shape } from "../segments/series-parts.ts";
+import { targetLabels } from "../segments/series-parts.ts";
+import { quoted, valueHashOf } from "../segments/target-keys.ts";
 import { Findings, type FoundHost } from "./findings.ts";
 import type { FoundExtent } from "./found-extents.ts";
-import type { LabelValues } from "./label-values.ts";
+import type { ShapeCollector } from "./label-values.ts";
 import { Pace, shapeWork } from "./pace.ts";
 import { PartFilter } from "./part-filter.ts";
 import { SegmentSearch } from "./segment-search.ts";
@@ -25,8 +27,8 @@ export interface FoundSeries {
 export interface SearchOptions {
   /** Finds only the targets. Unless the selector is approximate, they are exactly those with samples in the range. */
   readonly isForTargets?: boolean;
-  /** Collects the values of a label instead of the series. */
-  readonly values?: LabelValues;
+  /** Collects the values or the names of labels instead of the series. */
+  readonly values?: ShapeCollector;
   /** Called before the search allocates memory for what it has found. */
   readonly hold?: (bytes: number) => void;
 }
@@ -43,7 +45,7 @@ export class Search {
   readonly #found: Findings;
   readonly #isForTargets: boolean;
   readonly #isApproximate: boolean;
-  readonly #values: LabelValues | undefined;
+  readonly #values: ShapeCollector | undefined;
 
   /** @throws {StoreError} STORE_MATCHER_INVALID */
   constructor(
@@ -73,6 +75,16 @@ export class Search {
   /** Returns the targets that have matching series. Those in the head may have no samples in the range. */
   targets(): SeriesTarget[] {
     return this.#found.decodeTargets(this.#found.numbers());
+  }
+
+  /** Returns the names of the labels of {@link targets}. */
+  targetLabelNames(): string[] {
+    const { keys } = this.#found.targets;
+    const numbers = this.#found.numbers();
+    return [...targetLabels].filter((name) => {
+      const label = quoted(name);
+      return numbers.some((number) => valueHashOf(keys, number, label) !== undefined);
+    });
   }
 
   /** Returns those of {@link targets} whose value of `instance` another one may have too. */
@@ -175,7 +187,7 @@ export class Search {
     return this.visitHead(parts, add, request);
   }
 
-  #addHeadValues(parts: readonly HeadPart[], values: LabelValues): Promise<void> {
+  #addHeadValues(parts: readonly HeadPart[], values: ShapeCollector): Promise<void> {
     const add = (host: HostInHead): number => {
       const { series } = host;
       for (const [i, kind] of host.kinds(this.#range).entries())

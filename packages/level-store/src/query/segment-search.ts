@@ -7,7 +7,7 @@ import type { SeriesPart, Shape } from "../segments/series-parts.ts";
 import { deletedRanges } from "../segments/tombstone.ts";
 import { hoursIn, hoursOfAnyHost, hoursWithin, visibleHours } from "../segments/visibility.ts";
 import type { Findings } from "./findings.ts";
-import type { LabelValues } from "./label-values.ts";
+import type { ShapeCollector } from "./label-values.ts";
 import { type Pace, shapeWork } from "./pace.ts";
 import type { PartFilter } from "./part-filter.ts";
 import { ShapeCandidates } from "./shape-candidates.ts";
@@ -19,8 +19,8 @@ export interface SegmentSearchDeps {
   readonly found: Findings;
   /** Ignores the other series of a target once a segment has one. Only the lists of targets are then complete. */
   readonly isForTargets: boolean;
-  /** Collects the values of a label instead of the series. */
-  readonly values: LabelValues | undefined;
+  /** Collects the values or the names of labels instead of the series. */
+  readonly values: ShapeCollector | undefined;
 }
 
 /** A query holds 36 bytes for each extent that it has found. */
@@ -51,7 +51,7 @@ export class SegmentSearch {
   readonly #range: TimeRange;
   readonly #pace: Pace;
   readonly #found: Findings;
-  readonly #values: LabelValues | undefined;
+  readonly #values: ShapeCollector | undefined;
   /**
    * The loops over extents only test this flag. An operation that only a search for targets ran there would make V8 discard their
    * optimized code at the first such search.
@@ -134,7 +134,7 @@ export class SegmentSearch {
     if (labels === undefined || (this.#filter.onShape.length === 0 && values === undefined)) return undefined;
     const shapes = new ShapeCandidates(file, labels, groups, this.#pace);
     await shapes.narrow(this.#filter);
-    if (values !== undefined) await shapes.keepOtherValues(values.label, values.confirmed);
+    if (values !== undefined) await values.narrow(shapes, undefined);
     return shapes;
   }
 
@@ -145,14 +145,14 @@ export class SegmentSearch {
     targets: WantedTargets,
     shapes: ShapeCandidates,
   ): Promise<void> {
-    const { label, confirmed } = this.#values!;
+    const values = this.#values!;
     for (const group of groups) {
       if (!shapes.hasAnyIn(group)) continue;
-      const known = confirmed.length;
+      const known = values.confirmed.length;
       await this.#addGroups([directory.groups[group]!], targets, undefined, (_, shape) =>
         shapes.has(group, shape),
       );
-      await shapes.removeValues(label, confirmed.slice(known));
+      await values.narrow(shapes, known);
     }
   }
 

@@ -17,6 +17,7 @@ import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf, targetLabels } from "../segments/series-parts.ts";
 import type { FoundHost } from "./findings.ts";
 import type { FoundExtent } from "./found-extents.ts";
+import { LabelNames } from "./label-names.ts";
 import { LabelValues } from "./label-values.ts";
 import { readFound } from "./read-found.ts";
 import { type FoundSeries, Search, type SearchOptions } from "./search.ts";
@@ -108,6 +109,32 @@ export async function listLabelValues(
     if (values.needs(target)) values.add(target, true);
   }
   return values.finish();
+}
+
+/**
+ * Lists the label names in {@link listSeries}, with an empty one if there is any series.
+ *
+ * @returns undefined if deleted or expired samples may hide one of them
+ */
+export async function listLabelNames(
+  deps: SelectDeps,
+  selector: RangeSelector,
+): Promise<Set<string> | undefined> {
+  using view = pinView(deps, selector.range);
+  if (view.segments.some(({ tombstones, expiry }) => tombstones.length > 0 || expiry !== undefined))
+    return undefined;
+  using held = new HeldMemory(selector.memory);
+  const exact = { ...selector, isApproximate: false };
+  const ofTargets = await searchIn(view, exact, { isForTargets: true, hold: held.hold });
+  const names = new Set(ofTargets.isEmpty ? [] : ["", ...ofTargets.targetLabelNames()]);
+  const values = new LabelNames();
+  const ofShapes = new Search(exact, { values, hold: held.hold });
+  // The head is in memory, and mostly has all names.
+  if (!ofTargets.isEmpty) await ofShapes.addHead(view.head);
+  if (!ofTargets.isEmpty) await ofShapes.addSegments(view.segments);
+  for (const reason of [...ofTargets.missing, ...ofShapes.missing]) deps.noteUnreadable(reason);
+  for (const name of values.confirmed) names.add(name);
+  return names;
 }
 
 export function mayBeDeleted({ extents, heads }: FoundSeries): boolean {

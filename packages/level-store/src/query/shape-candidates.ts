@@ -75,6 +75,17 @@ export class ShapeCandidates {
     if (lists !== undefined) await this.#keep(lists, true);
   }
 
+  /** Keeps the shapes that have a label with another name than these. */
+  async keepOtherLabels(known: ReadonlySet<string>): Promise<void> {
+    const lists: Uint8Array[][] = [];
+    for (const label of this.#index.names) {
+      const own = known.has(label) ? [] : await this.#listsWhere(label, () => true);
+      if (own === undefined) return;
+      lists.push(own);
+    }
+    await this.#keep(lists.flat(), true);
+  }
+
   /** Removes the shapes that have one of some values. */
   async removeValues(label: string, values: readonly string[]): Promise<void> {
     const lists = await this.#listsOf(label, new Set(values));
