@@ -198,6 +198,10 @@ class VectorMatch {
     const [left, right] = [leftSeries.values, rightSeries.values];
     const combine = this.#combine;
     const isMixed = (many.histograms ?? one.histograms) !== undefined || this.#binary.trims === true;
+    if (taken === undefined && !isMixed && !isGrouped) {
+      this.#combineInPlace(many, one, labels);
+      return;
+    }
     for (let i = Math.max(many.firstStep, one.firstStep); i < left.length; i++) {
       if (many.present[i] === 0 || one.present[i] === 0) continue;
       if (takenAt?.[i] === 1) throw severalMatches(isGrouped, labels);
@@ -216,6 +220,23 @@ class VectorMatch {
       if (typeof value === "number") put(result, i, value);
       else putValue(result, i, value, this.#budget);
     }
+  }
+
+  /** Turns the left series of a one-to-one match of floats into its result, because no other pair reads it. */
+  #combineInPlace(left: SteppedSeries, right: SteppedSeries, labels: Labels): void {
+    const { values, present } = left;
+    let hasValue = false;
+    for (let i = left.firstStep; i < present.length; i++) {
+      if (present[i] === 0) continue;
+      const value = right.present[i] === 0 ? undefined : this.#combine(values[i]!, right.values[i]!);
+      if (value === undefined) present[i] = 0;
+      else values[i] = value;
+      hasValue ||= value !== undefined;
+    }
+    if (!hasValue) return;
+    this.#budget.takeSamples(this.#count);
+    left.labels = labels;
+    this.#results.push(left);
   }
 
   #resultLabels(many: Labels, one: Labels): Labels {
