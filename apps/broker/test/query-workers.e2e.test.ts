@@ -358,11 +358,17 @@ describe("a long query with three idle workers", { timeout: 120_000 }, () => {
 });
 
 describe("workers", { timeout: 60_000 }, () => {
-  it("start for a long query, which moves there, and release its segments if they die", async () => {
+  it("start for a long query, take the next one, and release its segments if they die", async () => {
     const { runner, ask, failures } = createRunner(1);
     const stored = await seriesOf((await filledStore()).store);
     await ask(stored, "m");
     expect(runner.workerCount).toBe(0);
+    const first = expect(ask(stored, endless)).rejects.toMatchObject({ type: "canceled" });
+    await expect.poll(() => dispatcherOf(runner).pools!.queries.idle(), { timeout: 50_000 }).toHaveLength(1);
+    const [running] = runner.running;
+    expect(running!.isInWorker).toBe(false);
+    running!.cancel("cancelled by an admin");
+    await first;
     const long = expect(ask(stored, endless)).rejects.toMatchObject({ type: "unavailable" });
     await stored.pinned;
     await started.at(-1)!.terminate();

@@ -138,6 +138,8 @@ export class TaskRun<Name extends TaskName> {
     if (!hasUsedQuantum && !isRepeated && pool?.size === 0) return;
     await this.expectLong();
     if (!this.#hasEnded) await needWorkers(this.#workers!);
+    // A task that has come this far and cannot be split would only lose its work. The worker is there for the next one.
+    if (hasUsedQuantum && this.#workers === 1) return;
     if (this.#onMainThread !== undefined && pool?.pick() !== undefined) this.#onMainThread.abort(moved);
   }
 
