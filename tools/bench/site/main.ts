@@ -83,7 +83,9 @@ out. The figures in parentheses are multiples of Prometheus's.`;
   console.log(page);
   if (!values.write) return;
   // The page must not name a folder of the machine.
-  const words = process.argv.slice(2).map((word) => (word.includes("/") ? path.basename(word) : word));
+  const words = process.argv
+    .slice(2)
+    .map((word) => (positionals.includes(word) ? path.basename(word) : word.replace(/[^=]*\/.*/, "FOLDER")));
   const command = ["npm run bench -- site", ...words].join(" ");
   fs.writeFileSync(
     path.join(root, "docs/benchmarks/site.md"),
