@@ -52,7 +52,7 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/raft-level": ["level"],
   "@mon/redis-store": ["ioredis"],
   "@mon/shared-state": ["@connectrpc/connect"],
-  "@mon/otlp": ["@connectrpc/connect"],
+  "@mon/otlp": ["@connectrpc/connect", "lru-cache"],
   "@mon/prometheus": ["@connectrpc/connect", "prom-client", "snappyjs"],
   "@mon/alert-node": ["@connectrpc/connect", "nodemailer", "prom-client"],
   "@mon/config-node": ["@connectrpc/connect"],
