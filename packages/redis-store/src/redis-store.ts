@@ -187,6 +187,7 @@ export class RedisStore extends BaseStore implements CompleteStore {
     let servers: Servers | undefined;
     try {
       servers = await openServers(this.#deps.servers, {
+        probeKey: new KeySpace(this.#options.prefix).probe(""),
         scripts: [
           ...Object.values(scripts),
           ...Object.values(queueScripts),

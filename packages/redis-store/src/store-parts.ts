@@ -108,6 +108,7 @@ export function createParts(servers: Servers, deps: RedisStoreDeps, owner: Parts
       keys,
       layout: "packed",
       policy: options,
+      topologyRefusal: () => servers.topologyRefusal,
       isPrimary: (address) => isPrimaryAt(address, connection),
     },
     deps,

@@ -36,10 +36,9 @@ it.each(["standalone", "sentinel", "cluster"] as const)(
 
 it("duplicates the client with queueing and resending off", () => {
   const client = new Redis("rediss://mon:p%40ss@[::1]:7000/2", { lazyConnect, reconnectOnError: () => 2 });
-  const own = createClient(resolveServersOptions(withClientSettings({ client })), () => null);
-  expect(own.options).toMatchObject({
-    host: "::1",
-    port: 7000,
+  const options = resolveServersOptions(withClientSettings({ client }));
+  expect(options.endpoint).toMatchObject({ address: { host: "::1", port: 7000 } });
+  expect(createClient(options, () => null).options).toMatchObject({
     username: "mon",
     password: "p@ss",
     db: 2,

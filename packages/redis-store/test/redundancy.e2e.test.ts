@@ -8,8 +8,11 @@ const timeout = 300_000;
 const one = (pattern: RegExp): unknown[] => [expect.stringMatching(pattern)];
 
 /** Opens a store of each layout, and returns a function that waits until both have some statistics, and no damage. */
-async function openLayouts(deployment: RedisDeployment): Promise<(expected: object) => Promise<void>> {
-  const servers = { ...serversOf(deployment), refreshIntervalMs: 500 };
+async function openLayouts(
+  deployment: RedisDeployment,
+  login = {},
+): Promise<(expected: object) => Promise<void>> {
+  const servers = { ...serversOf(deployment), ...login, refreshIntervalMs: 500 };
   const stores = [RedisStore, PlainRedisStore].map(
     (Store) => new Store({ servers, now: Date.now, options: { prefix: Store.name } }),
   );
@@ -56,4 +59,65 @@ test("a primary with two replicas and three sentinels survives a failure, and wa
   await expectStats({ unavailableShards: [], redundancyWarnings: [] });
   for (const sentinel of sentinels.slice(1)) await sentinel.kill();
   await expectStats({ redundancyWarnings: one(/too few reachable sentinels/) });
+});
+
+test("names each replica that could not take over, and the refusal of one that has", {
+  timeout,
+}, async () => {
+  await using deployment = await startDeployment("sentinel", { directives: { appendonly: "yes" } });
+  const { servers, sentinels, masterName } = deployment;
+  const [, replica, spare] = [servers[0]!, servers[1]!, servers[2]!];
+  for (const server of servers) await admin(server, "ACL", "SETUSER", "mon", "on", ">secret", "~*", "+@all");
+  const expectStats = await openLayouts(deployment, { username: "mon", password: "secret" });
+  await admin(spare, "CONFIG", "SET", "replica-priority", "0");
+  for (const [change, undo, warning] of [
+    [
+      "CONFIG SET replica-priority 0",
+      "CONFIG SET replica-priority 100",
+      /no replica in sync that can be promoted/,
+    ],
+    [
+      "CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru",
+      "CONFIG SET maxmemory 0",
+      /has maxmemory-policy allkeys-lru/,
+    ],
+    ["ACL SETUSER mon resetkeys ~other:*", "ACL SETUSER mon ~*", /refuses the broker \(NOPERM/],
+  ] as const) {
+    await admin(replica, ...(change.split(" ") as [string]));
+    await expectStats({ redundancyWarnings: one(warning) });
+    await admin(replica, ...(undo.split(" ") as [string]));
+    await expectStats({ redundancyWarnings: [] });
+  }
+  await admin(replica, "ACL", "DELUSER", "mon");
+  await expectStats({
+    redundancyWarnings: one(new RegExp(`:${replica.port} refuses the broker \\(WRONGPASS`)),
+  });
+  await admin(spare, "SHUTDOWN", "NOSAVE").catch(() => {});
+  await expect
+    .poll(() => admin(sentinels[0]!, "SENTINEL", "FAILOVER", masterName!).then(String, String), waiting)
+    .toBe("OK");
+  await expectStats({ unavailable: expect.stringMatching(new RegExp(`:${replica.port}: WRONGPASS`)) });
+  await admin(replica, "ACL", "SETUSER", "mon", "on", ">secret", "~*", "+@all");
+  await expectStats({ unavailableShards: [] });
+});
+
+test("keeps its connections when another group of its sentinels fails over", { timeout }, async () => {
+  await using deployment = await startDeployment("sentinel", { directives: { appendonly: "yes" } });
+  await using other = await startDeployment("sentinel");
+  const sentinel = deployment.sentinels[0]!;
+  await admin(sentinel, "SENTINEL", "MONITOR", "other", "127.0.0.1", `${other.servers[0]!.port}`, "1");
+  for (const one of other.sentinels) await one.kill();
+  const store = new PlainRedisStore({ servers: serversOf(deployment), now: Date.now });
+  onTestFinished(() => store.close());
+  await store.open();
+  await expect
+    .poll(() => admin(sentinel, "SENTINEL", "FAILOVER", "other").then(String, String), waiting)
+    .toBe("OK");
+  const portOfOther = async () => {
+    const [, port] = (await admin(sentinel, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "other")) as Uint8Array[];
+    return Buffer.from(port!).toString();
+  };
+  await expect.poll(portOfOther, waiting).not.toBe(`${other.servers[0]!.port}`);
+  expect((await store.stats()).unavailable).toBeUndefined();
+  expect(store.servers.use().map(({ broken }) => broken)).toEqual([0, 0]);
 });

@@ -38,6 +38,22 @@ test.each<[ServersStatus["deployment"], Setup, string[]]>([
   ["cluster", { shards: 2 }, ["needs 3 primaries, and this one has 2"]],
   ["sentinel", { copies: 3 }, ["the minimum for 3 copies:"]],
   ["sentinel", { hasSentinelQuorum: false }, ["too few reachable sentinels"]],
+  ["sentinel", { successors: [{ name: "b", neverPromotedBy: "replica-priority 0" }] }, []],
+  [
+    "sentinel",
+    { replicas: 1, successors: [{ name: "b", neverPromotedBy: "replica-priority 0" }] },
+    ["change replica-priority 0 on b"],
+  ],
+  [
+    "cluster",
+    { successors: [{ name: "b", refusal: "ENOTFOUND", isUnreachable: true }] },
+    ["cannot connect to the replica b"],
+  ],
+  [
+    "cluster",
+    { replicas: 1, successors: [{ name: "a" }, { name: "b", refusal: "ECONNREFUSED", isUnreachable: true }] },
+    [],
+  ],
   ["standalone", { replicas: 0 }, []],
   ["standalone", { replicas: 1, copies: 2 }, ["the minimum for 2 copies:"]],
 ])("%s with %j warns of %j", (deployment, setup, expected) => {

@@ -86,7 +86,14 @@ it("records a loss when a server is emptied while its connections stay open (R27
   const servers = { ...commandsOf(await connect(deployment)), on: () => {} };
   const keys = new KeySpace("monitor");
   const watch = new ServerWatch(
-    { servers, keys, layout: "packed", policy: {}, isPrimary: async () => false },
+    {
+      servers,
+      keys,
+      layout: "packed",
+      policy: {},
+      isPrimary: async () => false,
+      topologyRefusal: () => undefined,
+    },
     { now: Date.now },
   );
   await watch.start();

@@ -26,9 +26,7 @@ export async function addLeastUsers(deployment: RedisDeployment, layout: "packed
 export async function deniedBy({ servers, sentinels }: RedisDeployment): Promise<string[]> {
   const logs = await Promise.all([...servers, ...sentinels].map((server) => call(server, "ACL", "LOG")));
   // Each entry is a list of alternating names and values.
-  const denied = (logs as string[][][]).flat().map((entry) => entry[entry.indexOf("object") + 1]!);
-  // ioredis tells sentinels its version, and ignores a refusal. Redis 7.0 has no such command to allow.
-  return denied.filter((object) => object !== "client|setinfo");
+  return (logs as string[][][]).flat().map((entry) => entry[entry.indexOf("object") + 1]!);
 }
 
 /** Returns the user and the rules of the command that follows a comment. */

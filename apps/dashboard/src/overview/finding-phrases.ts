@@ -48,6 +48,20 @@ export const FINDING_PHRASES: Readonly<Record<string, string>> = {
     "Redis $1 没有已同步的副本：它发生故障时写入将停止",
   "redis at {} has too few reachable sentinels for a failover: writes stop if it fails":
     "Redis $1 的可用哨兵不足以完成故障转移：它发生故障时写入将停止",
+  "redis at {} has no replica in sync that can be promoted: writes stop if it fails":
+    "Redis $1 没有可被提升的已同步副本：它发生故障时写入将停止",
+  "add a replica, or change {} {} on {}": "请添加副本，或修改 $3 上的 $1 $2",
+  "the broker cannot connect to the replica {} ([]): writes stop after a failover to it":
+    "Broker 无法连接副本 $1（$2）：故障转移到该副本后写入将停止",
+  "make it reachable at that address": "请确保可通过该地址访问它",
+  "the replica {} refuses the broker ([]): writes stop after a failover to it":
+    "副本 $1 拒绝 Broker（$2）：故障转移到该副本后写入将停止",
+  "give it the Redis user of the primary, and save that user":
+    "请在其上创建与主节点相同的 Redis 用户，并保存该用户",
+  "give that server the Redis user and password of the broker, and save that user":
+    "请在该服务器上创建 Broker 使用的 Redis 用户和密码，并保存该用户",
+  "the replica {} has maxmemory-policy {}: it may delete acknowledged samples after a failover to it":
+    "副本 $1 的 maxmemory-policy 为 $2：故障转移到该副本后可能删除已确认的样本",
   "start or add sentinels": "请启动或添加哨兵",
   "redis at {} has maxmemory-policy {}: at # bytes it deletes what it had acknowledged":
     "Redis $1 的 maxmemory-policy 为 $2：达到 $3 字节时会删除已确认的数据",

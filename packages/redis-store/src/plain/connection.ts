@@ -12,7 +12,7 @@ import { slotOf, tagOf } from "../servers/slot.ts";
 import type { ServerAddress } from "../wire/link.ts";
 import { reasonOf } from "../wire/reason.ts";
 import { ReplyError } from "../wire/reply.ts";
-import { createClient } from "./ioredis-client.ts";
+import { aim, createClient } from "./ioredis-client.ts";
 import {
   nodeAt,
   type PipelineOptions,
@@ -62,11 +62,12 @@ export class Connection {
     });
   }
 
-  /** @throws {ServerError} when the first attempt fails */
+  /** Call {@link follow} first. @throws {ServerError} when the first attempt fails */
   async open(): Promise<void> {
     const client = this.#client;
     if (client instanceof Cluster) this.#watchCluster(client);
     else closeOnSilence(client, this.#options.commandTimeoutMs);
+    const [node] = this.#nodes;
     try {
       await client.connect();
       if (!(client instanceof Cluster) && client.stream.destroyed) throw new Error(closedReason);
@@ -75,8 +76,9 @@ export class Connection {
     }
     this.#isOpen = true;
     if (client instanceof Cluster) return;
-    this.#setPrimary(client);
     this.#watchServer(client);
+    if (node === this.#nodes[0]) this.#opened(node);
+    else this.#reconnect(client, replacedReason);
   }
 
   close(): void {
@@ -84,20 +86,18 @@ export class Connection {
     this.#client.disconnect();
   }
 
-  /** Reconnects if another connection leads to a different primary, as it may after a failover. A cluster redirects by itself. */
-  follow(leader: Connection): void {
-    const [own, theirs] = [this.#client, leader.#client];
-    if (
-      own instanceof Cluster ||
-      theirs instanceof Cluster ||
-      own.status !== "ready" ||
-      theirs.status !== "ready"
-    )
-      return;
-    const isSame =
-      own.stream.remoteAddress === theirs.stream.remoteAddress &&
-      own.stream.remotePort === theirs.stream.remotePort;
-    if (!isSame && this.#isOpen) this.#reconnect(own, "another server has become the primary");
+  /** Sets the only primary, and connects to it if it is another one. A cluster client finds its primaries itself. */
+  follow(primary: ServerAddress): void {
+    const client = this.#client;
+    if (client instanceof Cluster || nameOf(primary) === this.#nodes[0]?.primary.name) return;
+    aim(client, primary, this.#options);
+    this.#nodes = [this.#nodeFor(primary, [[0, slotCount - 1]])];
+    if (!this.#isOpen) return;
+    this.#failures = 0;
+    this.#reconnect(client, replacedReason);
+    // A failure is reported as an event too.
+    if (client.status === "reconnecting") client.connect().catch(() => {});
+    this.#onChanged();
   }
 
   primaries(): readonly PrimarySlots[] {
@@ -210,7 +210,7 @@ export class Connection {
 
   #watchServer(redis: Redis): void {
     redis.on("close", () => this.#closed(this.#nodes[0], this.#lastError));
-    // ioredis stops reconnecting when sentinels announce a new primary while it is asking them.
+    // ioredis stops reconnecting when an attempt is cancelled, as it is for a new primary.
     redis.on("end", () => {
       setTimeout(() => {
         // A failure is reported as an event too.
@@ -221,26 +221,17 @@ export class Connection {
       const { stream } = redis;
       // If the socket has failed, there is another event for that. Any other failure shows in the next command.
       const info = infoFrom(await redis.info("replication").catch(() => ""));
-      if (stream.destroyed) return;
-      if (this.#purpose === "write" && isReplica(info)) this.#reconnect(redis, replicaProblem(info));
-      else this.#setPrimary(redis);
+      if (stream.destroyed || stream.writableEnded) return;
+      const needsPrimary = this.#purpose === "write" || this.#options.endpoint.deployment === "sentinel";
+      if (needsPrimary && isReplica(info)) this.#reconnect(redis, replicaProblem(info));
+      else this.#opened(this.#nodes[0]);
     });
   }
 
   #reconnect(redis: Redis, reason: string): void {
     this.#lastError = reason;
     this.#nodes[0]!.use.failure = reason;
-    redis.disconnect(true);
-  }
-
-  #setPrimary({ stream }: Redis): void {
-    const { endpoint } = this.#options;
-    const address =
-      endpoint.deployment === "standalone"
-        ? endpoint.address
-        : { host: stream.remoteAddress ?? "", port: stream.remotePort ?? 0 };
-    this.#nodes = [this.#nodeFor(address, [[0, slotCount - 1]])];
-    this.#opened(this.#nodes[0]);
+    if (redis.status !== "reconnecting") redis.disconnect(true);
   }
 
   #watchCluster(cluster: Cluster): void {
@@ -297,6 +288,7 @@ export class Connection {
 }
 
 const closedReason = "the connection was closed";
+const replacedReason = "another server has become the primary";
 
 function isSelectError(error: unknown): error is Error {
   return error instanceof Error && Reflect.get(error, "command")?.name === "select";

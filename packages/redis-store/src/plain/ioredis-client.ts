@@ -1,16 +1,14 @@
 import { Cluster, Redis } from "ioredis";
 import type { ResolvedServersOptions } from "../options.ts";
-import { defaultUser } from "../wire/link.ts";
+import { defaultUser, type ServerAddress } from "../wire/link.ts";
 import { tlsOptionsTo } from "../wire/tls-options.ts";
 import { resolveUnknownEndpoints } from "./unknown-endpoints.ts";
 
-/** How long to wait for a sentinel before the next one is asked, in milliseconds. */
-const sentinelTimeoutMs = 1_000;
 /** The interval of the periodic refresh of a cluster's slots, in milliseconds. */
 const slotsRefreshIntervalMs = 2_000;
 
 /**
- * Creates the ioredis client for a deployment; it is not connected yet. The client never sends a command again on a new
+ * Creates the ioredis client for a deployment; it is not connected yet, and one for a single primary needs {@link aim} first. The client never sends a command again on a new
  * connection, because WAIT would then count replicas for writes that this connection has not made (R10).
  *
  * @param retryDelayMs - returns the wait before the next attempt to connect, or null to give up
@@ -19,22 +17,20 @@ export function createClient(
   options: ResolvedServersOptions,
   retryDelayMs: () => number | null,
 ): Redis | Cluster {
-  const { endpoint, username, password, sentinelUsername, sentinelPassword, tls } = options;
+  const { endpoint, username, password, tls } = options;
   const common = {
     ...((username ?? password) !== undefined && {
       username: username ?? defaultUser,
       password: password ?? "",
     }),
-    ...(tls && {
-      tls: endpoint.deployment === "standalone" ? tlsOptionsTo(endpoint.address.host, tls) : tls,
-    }),
+    ...(tls && { tls }),
     db: options.database,
     connectionName: options.name,
     protocol: 2,
     lazyConnect: true,
     disableClientInfo: true,
-    // The ready check delays commands while a server loads its data. With Sentinel it also detects a stale primary address.
-    enableReadyCheck: endpoint.deployment === "sentinel",
+    // The ready check would delay commands while a server loads its data.
+    enableReadyCheck: false,
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
     connectTimeout: options.connectTimeoutMs,
@@ -43,29 +39,11 @@ export function createClient(
   } as const;
   switch (endpoint.deployment) {
     case "standalone":
-      return new Redis({
-        ...common,
-        ...endpoint.address,
-        enableOfflineQueue: false,
-        retryStrategy: retryDelayMs,
-      });
     case "sentinel":
       return new Redis({
         ...common,
         enableOfflineQueue: false,
         retryStrategy: retryDelayMs,
-        name: endpoint.masterName,
-        sentinels: endpoint.sentinels.map((address) => ({ ...address })),
-        ...((sentinelUsername ?? sentinelPassword) !== undefined && {
-          sentinelUsername: sentinelUsername ?? defaultUser,
-          sentinelPassword: sentinelPassword ?? "",
-        }),
-        ...(tls && { sentinelTLS: tls, enableTLSForSentinelMode: true }),
-        sentinelCommandTimeout: sentinelTimeoutMs,
-        sentinelRetryStrategy: retryDelayMs,
-        sentinelReconnectStrategy: () => options.reconnectDelayMsMax,
-        updateSentinels: false,
-        failoverDetector: true,
       });
     case "cluster":
       return resolveUnknownEndpoints(
@@ -83,6 +61,17 @@ export function createClient(
             dnsLookup: (hostname, callback) => callback(null, hostname),
           },
         ),
+      ).on("+node", (node: Redis) =>
+        aim(node, { host: node.options.host!, port: node.options.port! }, options),
       );
   }
+}
+
+/** Sets the server that a client next connects to. */
+export function aim(
+  redis: Redis,
+  address: ServerAddress,
+  { tls }: Pick<ResolvedServersOptions, "tls">,
+): void {
+  Object.assign(redis.options, address, tls && { tls: tlsOptionsTo(address.host, tls) });
 }

@@ -6,6 +6,8 @@ import type { ServerFacts } from "../servers/facts.ts";
 import { readPrimaryFacts } from "../servers/primary-facts.ts";
 import type { Command, PrimarySlots, ServerCommands } from "../servers/server-commands.ts";
 import type { CallOptions, ServersEvents, ServersStatus, ServerUse } from "../servers/servers.ts";
+import type { Shard, Topology } from "../servers/topology.ts";
+import { keeperTimes, TopologyKeeper } from "../servers/topology-keeper.ts";
 import { createTopologySource } from "../servers/topology-source.ts";
 import { Connection } from "./connection.ts";
 import type { PipelineOptions, PipelineResult } from "./pipeline-runner.ts";
@@ -26,6 +28,8 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
   readonly #now: () => number;
   readonly #closed = new AbortController();
   #connections: Connections;
+  #keeper: TopologyKeeper | undefined;
+  #shards: readonly Shard[] = [];
   #facts: readonly ServerFacts[] = [];
   #factsTimer: NodeJS.Timeout | undefined;
   /** The primaries that the facts were last requested from. */
@@ -52,13 +56,17 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
 
   /** @throws {ServerError} STORE_UNUSABLE for another kind of deployment or a wrong password; STORE_UNAVAILABLE */
   async open(): Promise<void> {
-    // ioredis would only report a closed connection; this check names what is wrong.
-    const source = createTopologySource(this.#options, () => {});
-    await source.discover().finally(() => source.close());
+    const { refreshIntervalMs } = this.#options;
+    const source = createTopologySource(this.#options, () => this.#keeper?.hint());
+    this.#keeper = new TopologyKeeper(source, { refreshIntervalMs, ...keeperTimes }, (found) =>
+      this.#follow(found),
+    );
+    await this.#keeper.start();
+    if (this.deployment === "standalone") this.#keeper.close();
     await this.writes.open();
     await this.reads.open();
     await this.refreshFacts();
-    this.#factsTimer = setInterval(() => void this.refreshFacts(), this.#options.refreshIntervalMs).unref();
+    this.#factsTimer = setInterval(() => void this.refreshFacts(), refreshIntervalMs).unref();
   }
 
   close(): void {
@@ -116,6 +124,10 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     return this.#facts;
   }
 
+  get topologyRefusal(): string | undefined {
+    return this.#keeper?.refusal;
+  }
+
   get clockSkewMs(): number | undefined {
     return commonClockSkew(this.#facts.map(({ clockSkewMs }) => clockSkewMs));
   }
@@ -123,9 +135,10 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
   /** Never rejects: a primary that does not respond keeps the facts that it had. */
   async refreshFacts(): Promise<void> {
     this.#inspected = this.#primaryNames();
+    const deps = { now: this.#now, shards: this.#shards, probeKey: this.#keys?.shared.probe("") };
     const facts = await Promise.all(
       this.primaries().map(({ address, name }) =>
-        readPrimaryFacts(address, this.#options, this.#now).catch(() =>
+        readPrimaryFacts(address, this.#options, deps).catch(() =>
           this.#facts.filter((known) => known.name === name),
         ),
       ),
@@ -135,22 +148,27 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
 
   #createConnections(): Connections {
     const reads = new Connection(this.#options, "read", () => this.#changed());
-    const writes = new Connection(this.#options, "write", () => {
-      reads.follow(writes);
-      this.#changed();
-    });
+    const writes = new Connection(this.#options, "write", () => this.#changed());
     return { writes, reads };
+  }
+
+  #follow({ shards }: Topology): void {
+    this.#shards = shards;
+    for (const connection of [this.writes, this.reads])
+      if (shards.length > 0) connection.follow(shards[0]!.primary);
   }
 
   #disconnect(): void {
     clearInterval(this.#factsTimer);
     this.#factsTimer = undefined;
+    this.#keeper?.close();
     this.writes.close();
     this.reads.close();
   }
 
   #changed(): void {
     if (this.#closed.signal.aborted) return;
+    if (this.use().some(({ failure }) => failure !== undefined)) this.#keeper?.hint();
     if (this.#factsTimer !== undefined && this.#primaryNames() !== this.#inspected) void this.refreshFacts();
     this.emit("changed");
   }

@@ -126,6 +126,7 @@ export class PlainRedisStore extends BaseStore implements CompleteStore {
       {
         servers,
         keys: keys.shared,
+        topologyRefusal: () => servers.topologyRefusal,
         layout: "plain",
         hashTags,
         policy: options,

@@ -23,8 +23,24 @@ export interface ServerFacts {
   readonly minReplicasToWrite: number | undefined;
   /** Whether enough sentinels are reachable for a failover. It is absent without sentinels, and if they refuse the check. */
   readonly hasSentinelQuorum?: boolean;
+  /** The replicas that sentinels or the cluster know. It is absent for a single server. */
+  readonly successors?: readonly Successor[];
   /** How far the server's clock is ahead of the local clock, in milliseconds; negative if it is behind. */
   readonly clockSkewMs: number;
+}
+
+/** A replica that a failover might make the primary. */
+export interface Successor {
+  /** `host:port`. */
+  readonly name: string;
+  /** The setting by which it is never promoted. */
+  readonly neverPromotedBy?: string;
+  /** Why this process cannot log in to it, or could not write to it. */
+  readonly refusal?: string | undefined;
+  /** Whether the refusal is a failure to connect. */
+  readonly isUnreachable?: boolean;
+  /** Its `maxmemory-policy`, if that evicts keys. */
+  readonly evictsBy?: string | undefined;
 }
 
 /** Returns warnings for operators about a primary's configuration. */

@@ -134,20 +134,10 @@ export async function factsOf(redis: Redis, address: ServerAddress, now: () => n
   const serverMs = instantOfTime(await redis.time());
   const clockSkewMs = clockSkewOf(serverMs, askedAtMs, now());
   const info = infoFrom(await redis.info());
-  const setting = async (name: string): Promise<string | undefined> => {
-    try {
-      // ioredis types the reply to CONFIG GET as unknown.
-      const [, value] = (await redis.config("GET", name)) as string[];
-      return value;
-    } catch {
-      // CONFIG is unavailable on managed servers and to restricted users. The facts from INFO are still returned.
-      return undefined;
-    }
-  };
   const [appendFsync, save, minReplicas] = await Promise.all([
-    setting("appendfsync"),
-    setting("save"),
-    setting("min-replicas-to-write"),
+    settingOf(redis, "appendfsync"),
+    settingOf(redis, "save"),
+    settingOf(redis, "min-replicas-to-write"),
   ]);
   // INFO has this field only while min-replicas-to-write is in effect.
   const impliedMinReplicas = info.has("min_slaves_good_slaves") ? 1 : undefined;
@@ -164,4 +154,13 @@ export async function factsOf(redis: Redis, address: ServerAddress, now: () => n
     minReplicasToWrite: minReplicas === undefined ? impliedMinReplicas : Number(minReplicas),
     clockSkewMs,
   };
+}
+
+/** Returns a setting of a server; undefined if CONFIG is unavailable, as on managed servers and to restricted users. */
+export function settingOf(redis: Redis, name: string): Promise<string | undefined> {
+  // ioredis types the reply to CONFIG GET as unknown.
+  return redis.config("GET", name).then(
+    (reply) => (reply as string[])[1],
+    () => undefined,
+  );
 }

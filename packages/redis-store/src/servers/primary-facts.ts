@@ -3,19 +3,36 @@ import type { ServerAddress } from "../wire/link.ts";
 import { ask, type Connection } from "./administration.ts";
 import type { ServerFacts } from "./facts.ts";
 import { factsOf } from "./inspection.ts";
+import { nameOf } from "./server-links.ts";
+import { inspectSuccessor } from "./successors.ts";
+import type { Shard } from "./topology.ts";
+
+export interface FactsDeps {
+  readonly now: () => number;
+  /** The current topology. */
+  readonly shards: readonly Shard[];
+  /** A key of the store, on which the permissions of replicas are checked. */
+  readonly probeKey: string | undefined;
+}
 
 /**
- * Reads the facts of a primary from the server, and from its sentinels if it has any.
+ * Reads the facts of a primary from the server, and from its replicas and sentinels if it can fail over.
  *
  * @throws {ServerError} if the primary does not respond
  */
 export async function readPrimaryFacts(
   address: ServerAddress,
   options: ResolvedServersOptions & Connection,
-  now: () => number,
+  { now, shards, probeKey }: FactsDeps,
 ): Promise<ServerFacts> {
-  const facts = await ask(address, "server", options, (redis) => factsOf(redis, address, now));
   const { endpoint } = options;
+  const own = await ask(address, "server", options, (redis) => factsOf(redis, address, now));
+  if (endpoint.deployment === "standalone" || options.signal?.aborted) return own;
+  const { replicas = [] } = shards.find(({ primary }) => nameOf(primary) === own.name) ?? {};
+  const successors = await Promise.all(
+    replicas.map((replica) => inspectSuccessor(replica, options, probeKey)),
+  );
+  const facts = { ...own, successors };
   if (endpoint.deployment !== "sentinel" || options.signal?.aborted) return facts;
   const checks = endpoint.sentinels.map((sentinel) =>
     ask(sentinel, "sentinel", options, (redis) => redis.call("SENTINEL", "CKQUORUM", endpoint.masterName)),

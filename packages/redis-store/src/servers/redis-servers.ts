@@ -28,7 +28,7 @@ import {
 } from "./servers.ts";
 import { tagOf } from "./slot.ts";
 import type { Shard, Topology } from "./topology.ts";
-import { TopologyKeeper } from "./topology-keeper.ts";
+import { keeperTimes, TopologyKeeper } from "./topology-keeper.ts";
 import { createTopologySource } from "./topology-source.ts";
 
 /** Injected dependencies of the servers. */
@@ -39,6 +39,8 @@ export interface ServersDeps {
   readonly random?: () => number;
   /** The local clock, in milliseconds since the Unix epoch. The servers' clocks are compared with it. */
   readonly now?: () => number;
+  /** A key of the store, on which the permissions of replicas are checked. */
+  readonly probeKey?: string;
 }
 
 /**
@@ -59,18 +61,13 @@ export async function openServers(options: ServersOptions, deps: ServersDeps = {
   return servers;
 }
 
-/** The minimum interval between topology refreshes that errors and redirections trigger. */
-const hintGapMs = 200;
-const answerTimeoutMs = 1000;
-/** How long the topology is polled after a change, because sentinels and cluster nodes gossip only every second or two. */
-const steadyMs = 5000;
-
 class RedisServers implements Servers {
   readonly deployment: Servers["deployment"];
   readonly #options: ResolvedServersOptions & Pick<Connection, "signal">;
   readonly #scripts: readonly Script[];
   readonly #random: () => number;
   readonly #now: () => number;
+  readonly #probeKey: string | undefined;
   readonly #events = new EventEmitter<ServersEvents>();
   readonly #keeper: TopologyKeeper;
   readonly #writer: Dispatcher;
@@ -93,12 +90,13 @@ class RedisServers implements Servers {
 
   constructor(
     options: ResolvedServersOptions,
-    { scripts = [], random = Math.random, now = Date.now }: ServersDeps,
+    { scripts = [], random = Math.random, now = Date.now, probeKey }: ServersDeps,
   ) {
     this.#options = { ...options, signal: this.#closed.signal };
     this.#scripts = scripts;
     this.#random = random;
     this.#now = now;
+    this.#probeKey = probeKey;
     this.deployment = options.endpoint.deployment;
     const hint = (): void => {
       // A standalone primary never changes, and the periodic refresh finds its replicas.
@@ -106,7 +104,7 @@ class RedisServers implements Servers {
     };
     const source = createTopologySource(this.#options, hint);
     const { refreshIntervalMs } = options;
-    const times = { refreshIntervalMs, hintGapMs, answerTimeoutMs, steadyMs };
+    const times = { refreshIntervalMs, ...keeperTimes };
     this.#keeper = new TopologyKeeper(source, times, (topology) => this.#apply(topology));
     const deps = {
       onMoved: (slot: number, address: ServerAddress) => this.#move(slot, address),
@@ -193,13 +191,18 @@ class RedisServers implements Servers {
     return this.#facts;
   }
 
+  get topologyRefusal(): string | undefined {
+    return this.#keeper.refusal;
+  }
+
   get clockSkewMs(): number | undefined {
     return commonClockSkew(this.#facts.map(({ clockSkewMs }) => clockSkewMs));
   }
 
   async refreshFacts(): Promise<readonly ServerFacts[]> {
+    const deps = { now: this.#now, shards: this.#shards, probeKey: this.#probeKey };
     const looked = await Promise.allSettled(
-      this.#primaries.map(({ address }) => readPrimaryFacts(address, this.#options, this.#now)),
+      this.#primaries.map(({ address }) => readPrimaryFacts(address, this.#options, deps)),
     );
     const found = looked.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
     if (found.length === 0) {

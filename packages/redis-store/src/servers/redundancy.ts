@@ -4,7 +4,10 @@ import { type ServerFacts, warningsOf } from "./facts.ts";
 import type { ServersStatus } from "./servers.ts";
 
 /** The facts of a primary that determine which failures it tolerates. */
-type PrimaryFacts = Pick<ServerFacts, "name" | "replicas" | "minReplicasToWrite" | "hasSentinelQuorum">;
+type PrimaryFacts = Pick<
+  ServerFacts,
+  "name" | "replicas" | "minReplicasToWrite" | "hasSentinelQuorum" | "successors"
+>;
 
 /** A majority of a cluster's primaries must vote for a promotion, and the failed one cannot. */
 const votersMin = 3;
@@ -37,6 +40,7 @@ export function assessServers(
     redundancyWarnings.push(...replicaRisks(primary, copies));
     if (deployment === "standalone") continue;
     (mayBeManaged(primary) ? warnings : redundancyWarnings).push(...failoverRisks(primary));
+    redundancyWarnings.push(...successorRisks(primary));
   }
   const hasFewVoters = deployment === "cluster" && health.length > 0 && health.length < votersMin;
   if (hasFewVoters && !servers.facts().some(mayBeManaged))
@@ -64,12 +68,34 @@ function replicaRisks({ name, replicas, minReplicasToWrite = 0 }: PrimaryFacts, 
   ];
 }
 
-function failoverRisks({ name, replicas, hasSentinelQuorum }: PrimaryFacts): string[] {
+function failoverRisks({ name, replicas, hasSentinelQuorum, successors = [] }: PrimaryFacts): string[] {
   if (replicas === 0)
     return [`redis at ${name} has no replica in sync: writes stop if it fails; start or add a replica`];
+  const barred = successors.filter(({ neverPromotedBy }) => neverPromotedBy !== undefined);
+  if (barred.length >= replicas)
+    return [
+      `redis at ${name} has no replica in sync that can be promoted: writes stop if it fails; add a replica, or change ${barred[0]!.neverPromotedBy} on ${barred[0]!.name}`,
+    ];
   if (hasSentinelQuorum === false)
     return [
       `redis at ${name} has too few reachable sentinels for a failover: writes stop if it fails; start or add sentinels`,
     ];
   return [];
+}
+
+/** Describes the replicas that would not take the store's writes once they are promoted. */
+function successorRisks(primary: ServerFacts): string[] {
+  const { replicas, successors = [] } = primary;
+  // A replica that has just failed is listed for a while, and those of a managed service may be in a network of their own.
+  const shouldRespond = successors.length <= replicas && !mayBeManaged(primary);
+  return successors.flatMap(({ name, refusal, isUnreachable, evictsBy }) => {
+    if (isUnreachable === true)
+      return shouldRespond
+        ? `the broker cannot connect to the replica ${name} (${refusal}): writes stop after a failover to it; make it reachable at that address`
+        : [];
+    if (refusal !== undefined)
+      return `the replica ${name} refuses the broker (${refusal}): writes stop after a failover to it; give it the Redis user of the primary, and save that user`;
+    if (evictsBy === undefined) return [];
+    return `the replica ${name} has maxmemory-policy ${evictsBy}: it may delete acknowledged samples after a failover to it; set noeviction`;
+  });
 }

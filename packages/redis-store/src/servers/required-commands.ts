@@ -69,6 +69,11 @@ export async function assertRequiredCommands(
   }
 }
 
+/** Whether an error reply says that a command is blocked. */
+export function isBlockedReply(message: string): boolean {
+  return blocked.test(message);
+}
+
 /** Whether an error means that the server does not offer a command to this user. */
 export function isBlocked(error: unknown): error is ServerError {
   return (

@@ -59,6 +59,8 @@ export interface WatchedStore extends Pick<WriteGuardDeps, "isPrimary"> {
   /** False if the keys of hosts have no hash tags, so that any server may have samples of any host. Default true. */
   readonly hashTags?: boolean;
   readonly policy: WritePolicy;
+  /** Returns `ServersStatus.topologyRefusal`. */
+  readonly topologyRefusal: () => string | undefined;
 }
 
 /** The most reports of emptied or evicting servers that are kept. */
@@ -299,7 +301,8 @@ export class ServerWatch {
     const refusal = this.guard.refusals.join("; ") || undefined;
     return primaries.map((health) => ({
       ...health,
-      problem: health.problem ?? refusal,
+      // The server that has the problem may no longer be the primary.
+      problem: health.problem === undefined ? refusal : (this.#store.topologyRefusal() ?? health.problem),
       ...(refusal === undefined && this.guard.hasOnlyCopy(health.name) && { hasOnlyCopy: true }),
     }));
   }

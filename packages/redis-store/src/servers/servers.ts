@@ -166,6 +166,8 @@ export interface Servers extends AsyncDisposable {
    * servers are behind, and undefined while unknown. With several primaries, it is the median by magnitude.
    */
   readonly clockSkewMs: number | undefined;
+  /** Why the current primary cannot be found or used, as when the sentinels have promoted a server that refuses the user. */
+  readonly topologyRefusal: string | undefined;
   /**
    * Reads the {@link facts} from the primaries again.
    *
@@ -184,7 +186,8 @@ export interface Servers extends AsyncDisposable {
 }
 
 /** The state of the servers that both layouts expose, for status and metrics. */
-export interface ServersStatus extends Pick<Servers, "deployment" | "facts" | "clockSkewMs" | "use"> {
+export interface ServersStatus
+  extends Pick<Servers, "deployment" | "facts" | "clockSkewMs" | "topologyRefusal" | "use"> {
   primaries(): readonly Omit<Primary, "call">[];
   on(event: keyof ServersEvents, listener: () => void): unknown;
   off(event: keyof ServersEvents, listener: () => void): unknown;

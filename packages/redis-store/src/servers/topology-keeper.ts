@@ -4,6 +4,9 @@ import { nameOf } from "./server-links.ts";
 import type { Topology } from "./topology.ts";
 import type { TopologySource } from "./topology-source.ts";
 
+/** The usual times, besides the interval of the periodic refresh. Sentinels and cluster nodes gossip only every second or two. */
+export const keeperTimes = { hintGapMs: 200, answerTimeoutMs: 1_000, steadyMs: 5_000 } as const;
+
 export interface TopologyKeeperOptions {
   /** The interval of the periodic refresh. */
   readonly refreshIntervalMs: number;
@@ -24,6 +27,8 @@ export interface TopologyKeeperOptions {
  * primaries, or one of those that it omits has become a replica or is unreachable.
  */
 export class TopologyKeeper {
+  /** Why the last refresh has failed, if an operator has to act. */
+  refusal: string | undefined;
   readonly #source: TopologySource;
   readonly #options: TopologyKeeperOptions;
   readonly #onTopology: (topology: Topology) => void;
@@ -96,12 +101,15 @@ export class TopologyKeeper {
   async #discover(): Promise<boolean> {
     try {
       const topology = await this.#source.discover();
+      this.refusal = undefined;
       const isOld = this.#topology !== undefined && topology.epoch < this.#topology.epoch;
       if ((!isOld || (await this.#haveEpochsRestarted(topology))) && !this.#isClosed) this.#take(topology);
       return true;
     } catch (error) {
-      // No server responds. Callers notice that on their own links, so the error only decides whether to retry.
-      return !(error as ServerError).isRetryable;
+      // If no server responds, callers notice that on their own links.
+      const { isRetryable, message } = error as ServerError;
+      this.refusal = isRetryable ? undefined : message;
+      return !isRetryable;
     }
   }
 

@@ -119,6 +119,8 @@ function remedyFor(unavailable: string): string {
     return "wait for the reshard, or run redis-cli --cluster fix if it was interrupted";
   if (/store\.redis\.acceptsLoss/.test(unavailable))
     return "change that setting of Redis; the broker then accepts reports within seconds";
+  if (/\b(?:WRONGPASS|NOAUTH)\b/.test(unavailable))
+    return "give that server the Redis user and password of the broker, and save that user";
   if (/\bOOM\b/.test(unavailable)) return `raise maxmemory, or ${keepLess}`;
   if (/\bNOREPLICAS\b/.test(unavailable)) return "start or add a replica, or lower min-replicas-to-write";
   if (/replicas are in sync/.test(unavailable)) return "start or add a replica, or lower store.redis.copies";

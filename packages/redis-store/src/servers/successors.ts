@@ -1,0 +1,52 @@
+import type { Redis } from "ioredis";
+import type { ServerAddress } from "../wire/link.ts";
+import { ask, type Connection } from "./administration.ts";
+import type { Successor } from "./facts.ts";
+import { infoFrom, settingOf } from "./inspection.ts";
+import { isBlockedReply } from "./required-commands.ts";
+import type { ServerError } from "./server-error.ts";
+import { nameOf } from "./server-links.ts";
+
+/** Fails if the user may not write a key. The key is an argument, because a replica of a cluster would redirect a declared one. */
+const writeCheck = `for _, name in ipairs({'HSET', 'SADD', 'ZADD'}) do
+  if redis.acl_check_cmd and not redis.acl_check_cmd(name, ARGV[1], '0', '0') then
+    return redis.error_reply('NOPERM this user may not run ' .. name .. ' on the keys of the store')
+  end
+end`;
+
+/**
+ * Logs in to a replica, and finds out whether it can be promoted, and would then accept the store's writes. Never rejects.
+ *
+ * @param key - a key of the store; without it, the user's permissions are not checked
+ */
+export function inspectSuccessor(
+  address: ServerAddress,
+  connection: Connection,
+  key: string | undefined,
+): Promise<Successor> {
+  const name = nameOf(address);
+  return ask(address, "server", connection, (redis) => inspect(redis, name, key)).catch(
+    (error: ServerError) => ({
+      name,
+      refusal: error.message.replace(`redis at ${name}: `, ""),
+      isUnreachable: error.isRetryable,
+    }),
+  );
+}
+
+async function inspect(redis: Redis, name: string, key: string | undefined): Promise<Successor> {
+  const info = infoFrom(await redis.info());
+  const isInCluster = info.get("cluster_enabled") === "1";
+  const neverPromotedBy = isInCluster
+    ? (await settingOf(redis, "cluster-replica-no-failover")) === "yes" && "cluster-replica-no-failover yes"
+    : (info.get("slave_priority") ?? info.get("replica_priority")) === "0" && "replica-priority 0";
+  if (neverPromotedBy !== false) return { name, neverPromotedBy };
+  // Other errors, such as that of a replica that is loading its data, end by themselves.
+  const refusal = await redis.eval(key === undefined ? "return" : writeCheck, 0, key ?? "").then(
+    () => undefined,
+    ({ message }: Error) => (/^NOPERM/.test(message) || isBlockedReply(message) ? message : undefined),
+  );
+  const policy = info.get("maxmemory_policy") ?? "noeviction";
+  const evictsBy = policy !== "noeviction" && Number(info.get("maxmemory")) > 0 ? policy : undefined;
+  return { name, refusal, evictsBy };
+}
