@@ -51,7 +51,11 @@ export async function measureSite(servers: Servers, site: Site): Promise<Process
     : runMon(stack, temp.path, config, servers, site));
   await sleep(site.warmSeconds * 1_000);
   const costs = await Promise.all([...pids].map(([name, pid]) => costOf(name, pid, site.seconds)));
-  await assertComplete(url, site);
+  // On a busy machine, a group may be moving between brokers.
+  await assertComplete(url, site).catch(async () => {
+    await sleep(2 * site.intervalSeconds * 1_000);
+    await assertComplete(url, site);
+  });
   return costs;
 }
 
