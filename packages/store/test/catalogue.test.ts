@@ -69,6 +69,7 @@ class Model {
       this.hosts.delete(hostId);
       removed.hosts.push(hostId);
     }
+    removed.hosts.sort();
     return removed;
   }
 }
@@ -154,7 +155,7 @@ describe("a catalogue", () => {
           if ("trim" in step) {
             const { hosts, series } = catalogue.trim(step.trim);
             const sorted = new Map([...series].map(([hostId, keys]) => [hostId, keys.toSorted()]));
-            expect({ hosts, series: sorted }).toEqual(model.trim(step.trim));
+            expect({ hosts: hosts.toSorted(), series: sorted }).toEqual(model.trim(step.trim));
           } else {
             const samples = samplesOf(step);
             const fragment = fragmentFromSamples(step.hostId, step.timestampMs, samples);
