@@ -290,7 +290,7 @@ describe("the index of series", () => {
     const described = new Set([...selectSeries(catalogue, {})].flatMap((host) => host.series));
     expect(described.size).toBe(1);
     expect([catalogue.series, catalogue.table.size]).toEqual([hostIds.length, 1]);
-    const [first, ...others] = hostIds.map((hostId) => catalogue.host(hostId)!.series.numbers().buffer);
+    const [first, ...others] = hostIds.map((hostId) => catalogue.host(hostId)!.series.numbers());
     for (const other of others) expect(other).toBe(first);
   });
 
