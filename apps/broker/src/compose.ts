@@ -78,7 +78,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     time,
     health,
     intake: () => ingestion.intake,
-    openAccount: () => queries.deps.runner.openAccount(),
+    openAccount: (reader) => queries.deps.runner.openAccount(reader),
     isOverloaded: () => ingestion.shedder.isOverloaded,
     isConfigSettled: () => configuration.isSettled,
   });

@@ -38,7 +38,7 @@ interface StorageDeps {
   readonly backups: Backups;
   readonly intake: () => Intake;
   /** Opens an account that shares the limit on the memory of queries. */
-  readonly openAccount: OpenAccount;
+  readonly openAccount: (reader: "client" | "broker") => ReturnType<OpenAccount>;
   readonly isConfigSettled: () => boolean;
   readonly isOverloaded: () => boolean;
 }
@@ -84,7 +84,7 @@ export function composeStorage(
       stored,
       receivedCopies: (fragments) => collisions.inspectCopies(fragments),
       budget: peerBudget,
-      openAccount,
+      openAccount: () => openAccount("broker"),
       isOverloaded,
       knownNow: knownClock.now,
       draining,
@@ -138,6 +138,9 @@ export function composeStorage(
     cluster: cluster?.peers,
   });
   const shared = router && new member.SharedSource({ nodeId: cluster.nodeId, store, router });
-  const source = reportingLosses(replication ?? shared ?? new StoreSource(store, openAccount), losses.ledger);
+  const source = reportingLosses(
+    replication ?? shared ?? new StoreSource(store, () => openAccount("client")),
+    losses.ledger,
+  );
   return { storeNode, replication, router, source, peerBudget, watchHub, ages, stored };
 }

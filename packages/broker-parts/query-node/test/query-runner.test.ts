@@ -126,3 +126,12 @@ describe("the memory of queries", () => {
     expect(runner.heldBytes).toBe(0);
   });
 });
+
+it("serves the reads of other brokers while queries hold all the memory, but not beyond the share of one query", () => {
+  const { runner } = setUp();
+  for (let i = 0; i < 2; i++) runner.openAccount("client").hold(50 * MiB);
+  expect(() => runner.openAccount("client").hold(10 * MiB)).toThrow("running queries hold all of");
+  using read = runner.openAccount("broker");
+  read.hold(10 * MiB);
+  expect(() => read.hold(70 * MiB)).toThrow("three quarters of query.memoryBytesMax");
+});

@@ -58,9 +58,12 @@ export class QueryRunner {
     return pools === undefined ? 0 : pools.queries.size + pools.rules.size;
   }
 
-  /** Opens an account for a read that is no evaluation of a query on this broker. */
-  openAccount(): QueryMeter {
-    return new QueryMeter({ ...this.#memory(), isRule: false });
+  /**
+   * Opens an account for a read that is no evaluation of a query on this broker. A read for another broker is treated as a rule, because
+   * it may serve one, and because that broker has already admitted the query.
+   */
+  openAccount(reader: "client" | "broker"): QueryMeter {
+    return new QueryMeter({ ...this.#memory(), isRule: reader === "broker" });
   }
 
   #memory(): RunningQueryDeps["memory"] {
