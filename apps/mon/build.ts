@@ -22,5 +22,7 @@ await buildProgramPackage(import.meta.dirname, {
     // classic-level looks for its native binary here. The folder has those of all platforms.
     "programs/dist/prebuilds": "node_modules/classic-level/prebuilds",
     systemd: "deploy/systemd",
+    haproxy: "deploy/haproxy",
+    nginx: "deploy/nginx",
   },
 });

@@ -9,8 +9,10 @@ import { packFolders } from "../build/tarballs.ts";
 import { type Block, blocksOf, scriptOf } from "../harness/docs-walk/blocks.ts";
 import { ensureTestPrograms, resolveNode, root } from "../setup.mjs";
 
-/** `production.e2e.test.ts` runs the guide that needs three machines. */
-const guides = globSync("docs/guides/*.md", { cwd: root }).filter((page) => !page.endsWith("/production.md"));
+/** The guides that need several machines have tests of the same names. */
+const guides = globSync("docs/guides/*.md", { cwd: root }).filter(
+  (page) => !/\/(production|redis-sentinel)\.md$/.test(page),
+);
 const pages = [
   "alertmanager-api",
   "api",

@@ -2,10 +2,9 @@ import { readFile, rm, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Namespaces } from "../chaos/faults/namespaces.ts";
-import { blocksOf } from "../harness/docs-walk/blocks.ts";
+import { followGuide } from "../harness/machines/guide.ts";
 import { Machine } from "../harness/machines/machine.ts";
 import { TempDirectory } from "../harness/temp-directory.ts";
-import { root } from "../setup.mjs";
 
 const names = ["mon-1", "mon-2", "mon-3"];
 const instances = Array.from({ length: 18 }, (_, i) => `app-${i}`);
@@ -95,17 +94,7 @@ describe.runIf(canRun)("the page on production", () => {
   }
 
   test("has commands that run as they are written", async () => {
-    const blocks = blocksOf(await readFile(path.join(root, "docs/guides/production.md"), "utf8"));
-    let printed = "";
-    for (const { code, preparation } of blocks.filter(({ reason }) => reason === "")) {
-      const place = /^# On (.*):/.exec(code)![1]!;
-      for (const machine of machines.filter(({ name }) => place === "all machines" || place.includes(name))) {
-        const join = new RegExp(`^monctl tls join .*--node-id ${machine.name}.example.org .*`, "m");
-        printed += await machine.run(
-          `${preparation}\n${code.replace("monctl tls join …", () => join.exec(printed)![0])}`,
-        );
-      }
-    }
+    await followGuide("production.md", machines);
   });
 
   test("leaves a clean status, a backup of each broker, and notifications", async () => {

@@ -16,6 +16,7 @@ if [[ ! -f $root/etc/passwd ]]; then
   echo root:x:0: > "$root/etc/group"
   # Without an id this would be a first boot, which enables every service in /usr.
   systemd-id128 new > "$root/etc/machine-id"
+  mkdir -p "$root/opt/lib/node_modules/@mon" && ln -sfn /opt/mon "$root/opt/lib/node_modules/@mon/broker"
   for program in mon mon-broker monctl; do
     printf '#!/bin/sh\nexec node /opt/mon/bin/%s.cjs "$@"\n' $program > "$root/opt/bin/$program"
     chmod +x "$root/opt/bin/$program"
