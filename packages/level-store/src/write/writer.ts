@@ -55,6 +55,8 @@ const definedRoomMax = 2 ** 30;
 const scrapesPerGeneration = 15;
 /** The least that a report takes in the journal. */
 const reportBytesMin = 48;
+/** The cost of a flush for this many hosts is too small to need room. */
+const fewHosts = 100;
 
 /** Adds writes to the catalogue and the journal, applies back-pressure, and starts a new generation when one is full or old. */
 export class Writer {
@@ -218,7 +220,7 @@ export class Writer {
     const seriesBytes = definedBytes + indexBytes;
     const valueBytes =
       scrapesPerGeneration *
-      Math.max(Float64Array.BYTES_PER_ELEMENT * definedSeries, reportBytesMin * hosts.size);
+      Math.max(Float64Array.BYTES_PER_ELEMENT * definedSeries, reportBytesMin * (hosts.size - fewHosts));
     const room = Math.max(seriesBytes, Math.min(seriesBytes + valueBytes, catalogue.memoryBytes / 2));
     return bytes + indexBytes >= generationBytes + Math.min(room, roomMax);
   }
