@@ -93,6 +93,8 @@ test("names each replica that could not take over, and the refusal of one that h
     redundancyWarnings: one(new RegExp(`:${replica.port} refuses the broker \\(WRONGPASS`)),
   });
   await admin(spare, "SHUTDOWN", "NOSAVE").catch(() => {});
+  // The former primary would otherwise go on taking the stores' marks, which the failover then loses.
+  await admin(servers[0]!, "CONFIG", "SET", "min-replicas-to-write", "1");
   await expect
     .poll(() => admin(sentinels[0]!, "SENTINEL", "FAILOVER", masterName!).then(String, String), waiting)
     .toBe("OK");
