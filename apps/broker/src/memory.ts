@@ -27,10 +27,13 @@ const bytesPerWorker = 1024 * MiB;
 export function fitToMemory(
   { config, settings }: Pick<LoadedConfig<BrokerConfig>, "config" | "settings">,
   limitBytes: number,
+  heapBytes: number = getHeapStatistics().heap_size_limit,
 ): BrokerConfig {
+  // The heap has half of the memory, unless a flag has made it smaller.
+  const usableBytes = Math.min(limitBytes, 2 * heapBytes);
   const fitted = (path: keyof typeof shares, bytes: number): number =>
     settings.get(path)?.origin === "default"
-      ? Math.min(bytes, Math.max(MiB, Math.floor(limitBytes / shares[path])))
+      ? Math.min(bytes, Math.max(MiB, Math.floor(usableBytes / shares[path])))
       : bytes;
   const { intake, query, store } = config;
   const { memoryBytesMax = limitBytes, workersMax = 0 } = query;

@@ -212,3 +212,18 @@ it.each([0, 4_096])(
     expect(readBack).not.toHaveBeenCalled();
   },
 );
+
+it.each(["head", "segments"])("charges a query for the series of a large host in the %s", async (where) => {
+  const count = 10_000;
+  const samples = Array.from({ length: count }, (_, i) => ({ name: "m", labels: { id: `${i}` }, value: i }));
+  const store = await openStore(await temporaryDirectory());
+  await store.write([fragmentFromSamples("large", t0, samples)]);
+  if (where === "segments") await store.pack(allTime.endMs);
+  const memory = accountOf();
+  await collect(store.series({ range: allTime, memory }));
+  expect(memory.peak / count).toBeGreaterThan(700);
+  expect(memory.held).toBe(0);
+  await expect(collect(store.select({ range: allTime, memory: accountOf(400 * count) }))).rejects.toThrow(
+    "too large",
+  );
+});

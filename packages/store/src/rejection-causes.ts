@@ -146,7 +146,7 @@ export const rejectionCauses: ReadonlyMap<string, RejectionAdvice> = new Map(
     ),
     memory_limit: rejected(
       "no memory for more series",
-      "send fewer series, add brokers, or give each more memory; beyond 8 GiB, also raise --max-old-space-size in NODE_OPTIONS",
+      "send fewer series, add brokers, or give each more memory; beyond 8 GiB, or if it is set, also raise --max-old-space-size in NODE_OPTIONS",
     ),
     kind_invalid: rejected("kind unknown", "use KIND_GAUGE or KIND_COUNTER"),
     field_invalid: rejected(

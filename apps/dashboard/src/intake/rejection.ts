@@ -61,7 +61,7 @@ const zh: Readonly<Record<string, Advice>> = {
   memory_limit: {
     title: "内存不足，无法容纳更多序列",
     remedy:
-      "请减少序列、增加 Broker 或为每个 Broker 增加内存；超过 8 GiB 时，还需调高 NODE_OPTIONS 中的 --max-old-space-size。",
+      "请减少序列、增加 Broker 或为每个 Broker 增加内存；超过 8 GiB 或已设置该参数时，还需调高 NODE_OPTIONS 中的 --max-old-space-size。",
   },
   kind_invalid: { title: "类型未知", remedy: "请使用 KIND_GAUGE 或 KIND_COUNTER。" },
   host_not_allowed: { title: "主机未获授权", remedy: "请使用主机模式与该主机匹配的令牌或证书。" },

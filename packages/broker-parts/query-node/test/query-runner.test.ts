@@ -2,6 +2,7 @@ import { nextQueryTurn } from "@mon/base/node";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { dispatcherOf } from "../src/queries/evaluate-task.ts";
+import { QueryMeter } from "../src/queries/query-meter.ts";
 import { QueryRunner } from "../src/queries/query-runner.ts";
 
 const MiB = 2 ** 20;
@@ -134,4 +135,15 @@ it("serves the reads of other brokers while queries hold all the memory, but not
   using read = runner.openAccount("broker");
   read.hold(10 * MiB);
   expect(() => read.hold(70 * MiB)).toThrow("three quarters of query.memoryBytesMax");
+});
+
+it("lets only small queries run while the heap is nearly full", () => {
+  let heapUse = 0.9;
+  const state = { total: new Int32Array(new SharedArrayBuffer(4)), bytesMax: 100 * MiB, isRule: true };
+  const meter = new QueryMeter(state, () => heapUse);
+  meter.hold(3 * MiB);
+  expect(() => meter.hold(2 * MiB)).toThrow("heap is nearly full");
+  heapUse = 0.8;
+  meter.hold(2 * MiB);
+  expect(meter.peakBytes).toBe(5 * MiB);
 });

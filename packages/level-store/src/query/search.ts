@@ -33,6 +33,10 @@ export interface SearchOptions {
   readonly hold?: (bytes: number) => void;
 }
 
+/** The approximate memory of a {@link FoundSeries} with its decoded shape, and how many are charged at once. */
+const foundSeriesBytes = 500;
+const seriesPerPayment = 1_024;
+
 /** What indexing a series of the head costs, in the unit of {@link Pace}. */
 const indexWork = 50;
 /** Finds the series of a selector in segments and in the head, without reading samples. */
@@ -46,6 +50,9 @@ export class Search {
   readonly #isForTargets: boolean;
   readonly #isApproximate: boolean;
   readonly #values: ShapeCollector | undefined;
+  readonly #hold: SearchOptions["hold"];
+  /** How many series of one host are paid for. Callers keep the series of few hosts at a time, so only the largest host counts. */
+  #paidSeries = seriesPerPayment;
 
   /** @throws {StoreError} STORE_MATCHER_INVALID */
   constructor(
@@ -57,6 +64,7 @@ export class Search {
     this.#isForTargets = isForTargets;
     this.#isApproximate = selector.isApproximate === true;
     this.#values = values;
+    this.#hold = hold;
     this.#filter = new PartFilter(selector);
     this.#range = selector.range;
     this.#pace = new Pace(this.#filter, selector.signal);
@@ -115,6 +123,10 @@ export class Search {
       const key = (target - firstTarget) * 2 ** 26 + shape;
       let series = all.length > 0 && key === firstKey ? all[0] : found?.get(key);
       if (series === undefined) {
+        if (all.length === this.#paidSeries) {
+          this.#hold?.(seriesPerPayment * foundSeriesBytes);
+          this.#paidSeries += seriesPerPayment;
+        }
         series = {
           shape: this.#found.shapes.at(shape),
           target: this.#found.targets.at(target),

@@ -35,6 +35,8 @@ type RangeSelector = SeriesSelector & { readonly range: TimeRange };
 
 /** The series that are listed between two turns of the event loop. */
 const seriesPerTurn = 1_000;
+/** The approximate memory of a listed series, with the key by which it is sorted. */
+const listedSeriesBytes = 400;
 
 interface ListOptions {
   /** Whether a series is left out if its samples in the first block of the range are all before the range. */
@@ -55,8 +57,11 @@ export async function* listSeries(
   const search = await searchIn(view, selector, held);
   for (const reason of search.missing) deps.noteUnreadable(reason);
   let listed = 0;
+  let paidSeries = seriesPerTurn;
   for (const host of search.hosts()) {
     const found = search.seriesOf(host);
+    if (found.length > paidSeries) held.hold(listedSeriesBytes * (found.length - paidSeries));
+    paidSeries = Math.max(paidSeries, found.length);
     const series = found.some(isDoubtful)
       ? await withSamples(host, found, selector, isDoubtful)
       : found.map(({ shape, target, kind }) => seriesOf(shape, target, kind));

@@ -28,6 +28,7 @@ import type {
 } from "@mon/replication";
 import { matcherMessages } from "@mon/rpc";
 import type { HostLatest, HostSeries, TimeRange, WriteFate } from "@mon/store";
+import { HeldMemory } from "@mon/store/internal";
 import { refusalOf } from "../peers/flush-stream.ts";
 import { sizeOf } from "../peers/fragment-messages.ts";
 import type { PeerConnection } from "../peers/peer-clients.ts";
@@ -47,6 +48,9 @@ import {
 const timeoutMs = 10_000;
 /** The longer timeout for listing series or their last values, because the list may be large. */
 const listTimeoutMs = 60_000;
+
+/** The approximate memory of a series of a host that is being received, and merged with the lists of other brokers. */
+const listedSeriesBytes = 500;
 
 /** The gRPC client for writing and copying to another broker, and for its catalogue. Queries read samples with `scanOf`. */
 export class RemotePeer implements Peer, CataloguePeer {
@@ -163,6 +167,8 @@ export class RemotePeer implements Peer, CataloguePeer {
     const status = first.value.status ?? create(ReplicaStatusSchema);
     const hosts = async function* (): AsyncGenerator<HostSeries> {
       const unpacked: PackedHost[] = [];
+      using held = new HeldMemory(selector.memory);
+      let paidSeries = 0;
       try {
         for (
           let next: IteratorResult<ListSeriesResponse> = first;
@@ -171,6 +177,9 @@ export class RemotePeer implements Peer, CataloguePeer {
         ) {
           if (next.value.packed !== undefined) unpackHosts(next.value.packed, unpacked);
           // The last host may continue in the next message.
+          const unpaid = (unpacked.at(-1)?.runs.length ?? 0) - paidSeries;
+          if (unpaid > 0) held.hold(listedSeriesBytes * unpaid);
+          paidSeries += Math.max(unpaid, 0);
           for (const host of unpacked.splice(0, unpacked.length - 1)) yield hostSeriesOf(host);
         }
         yield* unpacked.map(hostSeriesOf);

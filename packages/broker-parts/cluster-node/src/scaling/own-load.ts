@@ -1,7 +1,7 @@
 import { availableParallelism } from "node:os";
 import { performance } from "node:perf_hooks";
-import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { oldGenerationUse } from "@mon/base/node";
 import type { BrokerLoadSchema } from "@mon/proto";
 import {
   addGauge,
@@ -73,7 +73,11 @@ export class OwnLoad {
       registry,
       "mon_memory_utilization_ratio",
       "Memory use as a share of its limit: that of the process or that of the JavaScript heap, whichever is higher.",
-      () => Math.max(privateMemoryBytes() / memoryLimitBytes(), oldGenerationUse()),
+      () =>
+        Math.max(
+          privateMemoryBytes() / memoryLimitBytes(),
+          Math.min(1, oldGenerationUse() / usableHeapShare),
+        ),
     );
   }
 
@@ -121,18 +125,4 @@ export class OwnLoad {
     this.#readings++;
     this.#message = undefined;
   }
-}
-
-/**
- * Returns the used share of the usable part of V8's old generation. In a small heap, that is full well before the whole heap is.
- * V8 reports only the limit of the whole, which includes three semi-spaces.
- */
-function oldGenerationUse(): number {
-  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
-  const semiSpaceMiB = Number(/.*--max-semi-space-size=(\d+)/.exec(flags)?.[1] ?? 0);
-  const usedBytes = getHeapSpaceStatistics()
-    .filter((space) => !space.space_name.startsWith("new_"))
-    .reduce((sum, space) => sum + space.space_used_size, 0);
-  const limitBytes = getHeapStatistics().heap_size_limit - 3 * semiSpaceMiB * 2 ** 20;
-  return Math.min(1, usedBytes / (usableHeapShare * limitBytes));
 }

@@ -1,3 +1,4 @@
+import { oldGenerationUse } from "@mon/base/node";
 import { QueryError } from "@mon/query";
 import type { MemoryAccount } from "@mon/store/internal";
 import { ApiError } from "../api-error.ts";
@@ -27,6 +28,12 @@ const held = 0;
 const peak = 1;
 
 /**
+ * Above this share of the heap, no query may grow beyond {@link guaranteedBytes}. Hosts and queries can reach their limits together, and
+ * the heap has no room for both. V8 collects when garbage fills half of the free heap, so 70 % is live by then.
+ */
+const heapUseMax = 0.85;
+
+/**
  * Counts the samples and the memory of one evaluation, and enforces the broker's limit on the memory of queries. Node's
  * `resourceLimits` cannot do that, because they exclude buffers and end all queries of a thread.
  */
@@ -40,12 +47,14 @@ export class QueryMeter implements MemoryAccount, Disposable {
   /** The bytes that this thread has taken and does not use. */
   #spareBytes = 0;
   #isClosed = false;
+  readonly #heapUse: (furtherBytes: number) => number;
 
   /** Without `counters`, it starts a new account. */
-  constructor({
-    counters = new SharedArrayBuffer(24),
-    ...rest
-  }: Omit<MeterState, "counters"> & Partial<MeterState>) {
+  constructor(
+    { counters = new SharedArrayBuffer(24), ...rest }: Omit<MeterState, "counters"> & Partial<MeterState>,
+    heapUse: (furtherBytes: number) => number = oldGenerationUse,
+  ) {
+    this.#heapUse = heapUse;
     this.state = { counters, ...rest };
     this.#units = new Int32Array(counters, 0, 2);
     this.#samples = new BigInt64Array(counters, 8, 1);
@@ -73,7 +82,7 @@ export class QueryMeter implements MemoryAccount, Disposable {
     Atomics.add(this.#samples, 0, BigInt(count));
   }
 
-  /** @throws {QueryError} QUERY_TOO_LARGE; an {@link ApiError} of the type `unavailable` if other queries hold the memory */
+  /** @throws {QueryError} QUERY_TOO_LARGE; an {@link ApiError} of the type `unavailable` if other queries or the hosts hold the memory */
   hold(bytes: number): void {
     if (bytes > this.#spareBytes && !this.#isClosed)
       this.#take(Math.ceil((bytes - this.#spareBytes) / unitBytes));
@@ -104,6 +113,13 @@ export class QueryMeter implements MemoryAccount, Disposable {
         "QUERY_TOO_LARGE",
         `the query needs more than ${Math.floor((ownShareMax * bytesMax) / MiB)} MiB of memory, three quarters of ` +
           "query.memoryBytesMax: ask for a longer step or fewer series, aggregate them, or raise that limit",
+      );
+      throw this.refusal;
+    }
+    if (own * unitBytes > guaranteedBytes && this.#heapUse(units * unitBytes) > heapUseMax) {
+      this.refusal = new ApiError(
+        "unavailable",
+        "the broker's heap is nearly full: ask for fewer series, try again when other queries have ended, or give the broker more memory",
       );
       throw this.refusal;
     }

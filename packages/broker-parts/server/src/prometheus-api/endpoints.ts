@@ -329,7 +329,8 @@ async function visitHosts(
   const view = call.deps.source.view();
   let seriesInTurn = 0;
   for (const selector of selectorsOf(call)) {
-    for await (const host of view.series({ ...selector, matchers: [...selector.matchers, ...further] })) {
+    const matchers = [...selector.matchers, ...further];
+    for await (const host of view.series({ ...selector, matchers, memory: call.attempt.query.meter })) {
       if (!visit({ ...host, series: wholeSeriesOf(host.series) })) return;
       seriesInTurn += host.series.length;
       if (seriesInTurn < seriesPerTurn) continue;
