@@ -16,7 +16,7 @@ export interface Subject extends Pick<Data, "metric" | "label" | "spareMetric"> 
 /** A command, a request or a page. */
 export interface Step {
   readonly name: string;
-  /** Set if its time grows with all stored data, so that nobody expects a response at once. */
+  /** Set if its time grows with all stored data, so that it is not held to the interactive limit. */
   readonly isBulk?: boolean | undefined;
   /** @returns its time in milliseconds, if that is less than the time of the call. @throws if it fails */
   run(): Promise<number | undefined>;

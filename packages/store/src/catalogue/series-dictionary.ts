@@ -56,7 +56,7 @@ export const slotNote = {
   verdict: 16,
   /** The slot that was last sent after this one, plus 1. It is negated if that was a slot of {@link SeriesDictionary.nextHostId}. */
   successor: 17,
-  /** 1 if the labels alone name the host in a remote write, whoever sends them. */
+  /** 1 if the labels of a remote write determine the host, regardless of the sender. */
   namesHost: 18,
   /** Where the series is defined in the current file of a journal. */
   definitionStart: 19,
