@@ -14,7 +14,7 @@ await buildProgramPackage(import.meta.dirname, {
   helpers: { "follow-parent": "tools/harness/follow-parent.mjs" },
   workers: [
     "apps/broker/src/query-worker.ts",
-    "packages/level-store/src/chunk-worker.ts",
+    "packages/support/store-engine/src/chunk-worker.ts",
     "packages/redis-store/src/encoder-worker.ts",
   ],
   pages: ["apps/dashboard"],

@@ -64,9 +64,10 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/server": ["@connectrpc/connect", "@connectrpc/connect-node", "lru-cache", "prom-client"],
 };
 
-/** The io packages that other io packages may import, each with its permitted importers, which use the same driver. */
+/** The io packages that other io packages may import, each with its permitted importers. */
 const shared: Readonly<Record<string, readonly string[]>> = {
-  "@mon/level-directory": ["@mon/level-store", "@mon/raft-level"],
+  "@mon/level-directory": ["@mon/level-store", "@mon/raft-level", "@mon/store-engine"],
+  "@mon/store-engine": ["@mon/level-store"],
 };
 
 /** The built-ins that core may import. All are pure functions. */

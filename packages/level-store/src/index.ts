@@ -5,8 +5,8 @@
  * @packageDocumentation
  */
 
+export type { LevelStoreOptions } from "@mon/store-engine/internal";
+export { ChunkMaker } from "@mon/store-engine/internal";
 export { LevelStore, type LevelStoreDeps } from "./level-store.ts";
-export type { LevelStoreOptions } from "./options.ts";
 export type { LevelStoreStats } from "./stats.ts";
 export type { LevelStoreLogger } from "./store-directory.ts";
-export { ChunkMaker } from "./threads/chunk-maker.ts";

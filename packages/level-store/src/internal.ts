@@ -4,4 +4,4 @@
  * @packageDocumentation
  */
 
-export { SnapshotReader } from "./snapshot/snapshot-reader.ts";
+export { SnapshotReader } from "@mon/store-engine/internal";

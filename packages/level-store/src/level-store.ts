@@ -53,28 +53,31 @@ import {
   type WriteScreen,
   withDamage,
 } from "@mon/store/internal";
-import { fingerprintsOf } from "./checksums/fingerprints.ts";
-import type { Contents } from "./contents.ts";
-import type { DiskHealth } from "./disk-progress.ts";
-import { restOfPiece } from "./expiry/piece-expiry.ts";
-import { failureOf } from "./failure.ts";
-import { isHostId } from "./host-blocks.ts";
-import { type LevelStoreOptions, resolveOptions } from "./options.ts";
-import { exportChunks } from "./partitions/chunk-export.ts";
-import { damagedParts, listLosses, lostRanges, partWithLoss } from "./partitions/damaged-parts.ts";
+import type { Contents, DiskHealth } from "@mon/store-engine/internal";
 import {
+  ChunkMaker,
+  damagedParts,
   type ExportDeps,
+  exportChunks,
   exportPartition,
   exportPieces,
+  failureOf,
+  fingerprintsOf,
+  isHostId,
+  type LevelStoreOptions,
+  latestWithRetired,
+  listLosses,
+  listPartitions,
+  literalsOf,
+  lostRanges,
+  partWithLoss,
+  Reads,
+  resolveOptions,
+  restOfPiece,
   storedChecksum,
-} from "./partitions/partition-export.ts";
-import { listPartitions } from "./partitions/partition-list.ts";
-import { literalsOf } from "./query/part-filter.ts";
-import { Reads } from "./reads.ts";
-import { latestWithRetired } from "./retirement/retired-reads.ts";
+} from "@mon/store-engine/internal";
 import { type DiskUsage, diskUsageMeter, type LevelStoreStats, statsOf } from "./stats.ts";
-import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
-import { ChunkMaker } from "./threads/chunk-maker.ts";
+import { databaseOf, type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { verifyContents } from "./verification.ts";
 
 /** Collaborators and options of a level store. */
@@ -733,7 +736,7 @@ export class LevelStore extends BaseStore implements CompleteStore {
       suspects.push(number);
     };
     try {
-      return await verifyContents({ contents, onSuspect, pace });
+      return await verifyContents({ contents, database: databaseOf(contents), onSuspect, pace });
     } catch (error) {
       signal?.throwIfAborted();
       throw this.#readFailure(error);

@@ -1,8 +1,7 @@
 import { latestWithin } from "@mon/base/node";
 import type { StoreStats } from "@mon/store";
-import { allChunks } from "./chunks/chunk-key.ts";
-import type { Contents } from "./contents.ts";
-import { formatVersion } from "./database/version.ts";
+import type { Contents } from "@mon/store-engine/internal";
+import { allChunks, formatVersion } from "@mon/store-engine/internal";
 import type { StoreDirectory } from "./store-directory.ts";
 
 /** Statistics of a level store. */

@@ -2,15 +2,11 @@ import { statfs } from "node:fs/promises";
 import { Backoff } from "@mon/base/internal";
 import { StoreError } from "@mon/store";
 import type { Expiry, StoreLimits } from "@mon/store/internal";
-import { Contents } from "./contents.ts";
-import { describeLoss } from "./database/damage.ts";
-import { Database, filesOf } from "./database/database.ts";
+import type { ChunkMaker, LevelStoreOptions } from "@mon/store-engine/internal";
+import { Contents, DiskProgress, describeLoss, failureOf, hungAfterMs } from "@mon/store-engine/internal";
 import { DirectorySize } from "./database/directory-size.ts";
-import { DiskProgress, hungAfterMs } from "./disk-progress.ts";
+import { filesOf, LevelDatabase } from "./database/level-database.ts";
 import { DiskReserve, reserveFileName } from "./disk-reserve.ts";
-import { failureOf } from "./failure.ts";
-import type { LevelStoreOptions } from "./options.ts";
-import type { ChunkMaker } from "./threads/chunk-maker.ts";
 
 /** A logger for the store's background work. It is compatible with pino. */
 export interface LevelStoreLogger {
@@ -181,7 +177,7 @@ export class StoreDirectory {
 
   async #load(): Promise<Contents> {
     const { directory, now, logger, wait, maker, options, limits } = this.#deps;
-    const database = await Database.open(directory, options, this.#suspects);
+    const database = await LevelDatabase.open(directory, options, this.#suspects);
     this.#suspects.clear();
     try {
       const contents: Contents = await Contents.load({
@@ -304,6 +300,11 @@ export class StoreDirectory {
       `${directory}: the disk is full: reopening needs ${needed} bytes, ${bavail * bsize} are free`,
     );
   }
+}
+
+/** The database of contents that a {@link StoreDirectory} has loaded. */
+export function databaseOf(contents: Contents): LevelDatabase {
+  return contents.database as LevelDatabase;
 }
 
 function damageOf(contents: Contents): readonly string[] {

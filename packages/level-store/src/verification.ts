@@ -7,14 +7,19 @@ import {
   type TableEntry,
   tableName,
 } from "@mon/leveldb-check/internal";
-import { storedChunk } from "./chunks/stored-chunk.ts";
-import type { Contents } from "./contents.ts";
-import { describeLoss } from "./database/damage.ts";
-import { endOfSpace, singleKey, space } from "./database/key.ts";
+import type { Contents } from "@mon/store-engine/internal";
+import {
+  describeLoss,
+  endOfSpace,
+  freeOwn,
+  rangeOfWindow,
+  scrub,
+  singleKey,
+  space,
+  storedChunk,
+} from "@mon/store-engine/internal";
+import type { LevelDatabase } from "./database/level-database.ts";
 import { examineTable, type TableReport } from "./database/table-examination.ts";
-import { freeOwn } from "./memory.ts";
-import { rangeOfWindow } from "./segments/format.ts";
-import { scrub } from "./segments/scrub.ts";
 
 /** What a verification found. */
 export interface Verification {
@@ -24,6 +29,7 @@ export interface Verification {
 
 export interface VerificationDeps {
   readonly contents: Contents;
+  readonly database: LevelDatabase;
   /** Called with the number of each damaged table, after its losses were recorded. */
   readonly onSuspect: (number: number) => void;
   /** Called with the number of bytes read. It waits to limit the rate, or rejects to end the verification. */
@@ -35,8 +41,12 @@ export interface VerificationDeps {
  * segments. A chunk's checksum survives compactions, so it also reveals a chunk that LevelDB has copied from a damaged table.
  * The losses of a damaged table are recorded, and reported by reads, before this resolves.
  */
-export async function verifyContents({ contents, onSuspect, pace }: VerificationDeps): Promise<Verification> {
-  const { database } = contents;
+export async function verifyContents({
+  contents,
+  database,
+  onSuspect,
+  pace,
+}: VerificationDeps): Promise<Verification> {
   let bytes = 0;
   const files = levelFiles(database.directory, async (size) => {
     bytes += size;

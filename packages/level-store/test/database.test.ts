@@ -1,11 +1,11 @@
+import { resolveOptions } from "@mon/store-engine/internal";
 import { expect, it } from "vitest";
-import { Database } from "../src/database/database.ts";
-import { resolveOptions } from "../src/options.ts";
+import { LevelDatabase } from "../src/database/level-database.ts";
 import { temporaryDirectory } from "./directory.ts";
 
 /** Opens a database that holds values of some sizes, under keys that rise. */
-async function filled(sizes: readonly number[]): Promise<Database> {
-  const database = await Database.open(await temporaryDirectory(), resolveOptions());
+async function filled(sizes: readonly number[]): Promise<LevelDatabase> {
+  const database = await LevelDatabase.open(await temporaryDirectory(), resolveOptions());
   await database.write(
     sizes.map((size, index) => ({ type: "put", key: keyOf(index), value: new Uint8Array(size).fill(index) })),
   );

@@ -11,10 +11,9 @@ import {
   type MetricStore,
 } from "@mon/store";
 import { allTime } from "@mon/store/internal";
+import { Merger, Reads } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
-import { filesOf } from "../src/database/database.ts";
-import { Merger } from "../src/merge/merger.ts";
-import { Reads } from "../src/reads.ts";
+import { filesOf } from "../src/database/level-database.ts";
 import { contentsOf, report } from "./contents.ts";
 import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
 

@@ -1,8 +1,8 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Matcher } from "@mon/store";
+import { SegmentFile } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
-import { SegmentFile } from "../src/segments/segment-file.ts";
 import { collect, report } from "./contents.ts";
 import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
 

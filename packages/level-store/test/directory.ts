@@ -3,7 +3,7 @@ import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { onTestFinished } from "vitest";
-import { filesOf } from "../src/database/database.ts";
+import { filesOf } from "../src/database/level-database.ts";
 import { ChunkMaker, LevelStore, type LevelStoreDeps } from "../src/index.ts";
 import { keepsChunks } from "./unconverted-chunks.ts";
 

@@ -2,9 +2,9 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { blockMs, blockStart, FoldedSum, type HostRuns } from "@mon/store";
 import { allTime, Expiry, SeriesRetention } from "@mon/store/internal";
+import { SnapshotReader } from "@mon/store-engine/internal";
 import { expect, it } from "vitest";
 import type { LevelStore } from "../src/index.ts";
-import { SnapshotReader } from "../src/snapshot/snapshot-reader.ts";
 import { collect, readAll, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 

@@ -1,11 +1,15 @@
 import { readFile } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { readStructure } from "@mon/leveldb-check/internal";
+import {
+  aligned,
+  checksumBytes,
+  createCaches,
+  fileHeadBytes,
+  recordHeadBytes,
+  SegmentFile,
+} from "@mon/store-engine/internal";
 import { createRandom } from "../../../tools/bench/random.ts";
-import { fileHeadBytes } from "../src/journal/journal-file.ts";
-import { aligned, recordHeadBytes } from "../src/journal/journal-record.ts";
-import { checksumBytes } from "../src/segments/format.ts";
-import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
 
 /**
  * Chooses the bytes of a store's file to damage: its first and last byte, up to `count` bytes next to the boundaries of its

@@ -1,7 +1,7 @@
 import { allTime } from "@mon/store/internal";
+import type { SnapshotData } from "@mon/store-engine/internal";
+import { SnapshotReader } from "@mon/store-engine/internal";
 import { expect, it } from "vitest";
-import { SnapshotReader } from "../src/snapshot/snapshot-reader.ts";
-import type { SnapshotData } from "../src/snapshot/take-snapshot.ts";
 import { collect, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 

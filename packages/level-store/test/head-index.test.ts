@@ -1,9 +1,8 @@
 import { fragmentFromSamples, Kind, type Matcher } from "@mon/store";
+import { GenerationIndex, PartFilter } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { GenerationIndex } from "../src/head/generation-index.ts";
 import { LevelStore } from "../src/index.ts";
-import { PartFilter } from "../src/query/part-filter.ts";
 
 const t0 = 1_767_225_600_000;
 const is = (label: string, value: string): Matcher => ({ label, type: "=", value });

@@ -4,16 +4,19 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { blockMs, fragmentFromSamples, type Matcher, MemoryStore, seriesKey } from "@mon/store";
 import { allTime } from "@mon/store/internal";
+import {
+  createCaches,
+  Group,
+  SegmentFile,
+  ShapeKeys,
+  ShapeNumbers,
+  SnapshotReader,
+  shapeOf,
+} from "@mon/store-engine/internal";
 import fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import type { LevelStore } from "../src/index.ts";
-import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
-import { Group } from "../src/segments/segment-index.ts";
-import { shapeOf } from "../src/segments/series-parts.ts";
-import { ShapeKeys } from "../src/segments/shape-keys.ts";
-import { ShapeNumbers } from "../src/segments/shape-numbers.ts";
-import { SnapshotReader } from "../src/snapshot/snapshot-reader.ts";
 import { collect } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 

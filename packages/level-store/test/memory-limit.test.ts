@@ -1,6 +1,6 @@
 import { type Fragment, fragmentFromSamples, type WriteFate } from "@mon/store";
+import { StoredHosts } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
-import { StoredHosts } from "../src/hosts/stored-hosts.ts";
 import type { LevelStore, LevelStoreOptions } from "../src/index.ts";
 import { collect } from "./contents.ts";
 import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";

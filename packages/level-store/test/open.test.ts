@@ -1,9 +1,9 @@
 import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
+import { formatVersion } from "@mon/store-engine/internal";
 import { Level } from "level";
 import { expect, it } from "vitest";
-import { formatVersion } from "../src/database/version.ts";
 import { LevelStore } from "../src/index.ts";
 import { collect, readAll, report } from "./contents.ts";
 import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";

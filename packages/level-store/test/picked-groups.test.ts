@@ -1,11 +1,7 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { createCaches, Group, Search, Segment, SegmentFile, SeriesReader } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
-import { Search } from "../src/query/search.ts";
-import { SeriesReader } from "../src/query/series-reader.ts";
-import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
-import { Group } from "../src/segments/segment-index.ts";
-import { Segment } from "../src/segments/segment-list.ts";
 import { collect, report } from "./contents.ts";
 import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
 

@@ -9,10 +9,10 @@ import {
   type MetricStore,
 } from "@mon/store";
 import { allTime, Expiry, SeriesRetention } from "@mon/store/internal";
+import { Search } from "@mon/store-engine/internal";
 import { Level } from "level";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { LevelStore, LevelStoreDeps } from "../src/index.ts";
-import { Search } from "../src/query/search.ts";
 import { collect } from "./contents.ts";
 import { copyOf, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 

@@ -1,14 +1,17 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import type { DirectoryRecord } from "@mon/store-engine/internal";
+import {
+  createCaches,
+  Directory,
+  partOf,
+  Search,
+  Segment,
+  SegmentFile,
+  scrub,
+  TargetTable,
+} from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
-import { Search } from "../src/query/search.ts";
-import type { DirectoryRecord } from "../src/segments/format.ts";
-import { scrub } from "../src/segments/scrub.ts";
-import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
-import { Directory } from "../src/segments/segment-index.ts";
-import { Segment } from "../src/segments/segment-list.ts";
-import { partOf } from "../src/segments/series-parts.ts";
-import { TargetTable } from "../src/segments/target-table.ts";
 import { collect, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 

@@ -2,21 +2,23 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { blockMs, fragmentFromSamples, seriesKey } from "@mon/store";
 import { type Reduction, reductionKinds } from "@mon/store/internal";
-import { expect, it } from "vitest";
-import { createRandom } from "../../../tools/bench/random.ts";
-import { seededCount } from "../../../tools/harness/seeded-count.ts";
-import { Head } from "../src/head/head.ts";
-import { selectSeries } from "../src/query/select.ts";
 import {
   checksumBytes,
   checksumOf,
   compressIndex,
+  createCaches,
   type DirectoryRecord,
   decompressIndex,
+  Head,
+  Segment,
+  SegmentFile,
+  type SegmentList,
   type Span,
-} from "../src/segments/format.ts";
-import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
-import { Segment, type SegmentList } from "../src/segments/segment-list.ts";
+  selectSeries,
+} from "@mon/store-engine/internal";
+import { expect, it } from "vitest";
+import { createRandom } from "../../../tools/bench/random.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { collect } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 

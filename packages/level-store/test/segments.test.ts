@@ -11,12 +11,12 @@ import {
   selectSamples,
   seriesKey,
 } from "@mon/store";
+import { backlogOf, levelMax, nextMerge } from "@mon/store-engine/internal";
 import { Level } from "level";
 import { describe, expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import type { LevelStore } from "../src/index.ts";
-import { backlogOf, levelMax, nextMerge } from "../src/merge/merge-plan.ts";
 import { collect, contentsOf, readAll, report } from "./contents.ts";
 import { openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 import { flipPositions } from "./flip-positions.ts";

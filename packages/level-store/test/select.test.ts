@@ -8,11 +8,11 @@ import {
   seriesKey,
 } from "@mon/store";
 import { selectByHost } from "@mon/store/internal";
+import { Merger } from "@mon/store-engine/internal";
 import { Level } from "level";
 import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
-import { Database } from "../src/database/database.ts";
-import { Merger } from "../src/merge/merger.ts";
+import { LevelDatabase } from "../src/database/level-database.ts";
 import { collect, report } from "./contents.ts";
 import { flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
@@ -287,7 +287,7 @@ it("looks for a received chunk only in selections of its host and hour", async (
   await store.addPieces({ hostId: "h001", blockStartMs }, [
     { kind: "packed", timestampMs: blockStartMs, idHigh, idLow, bytes },
   ]);
-  using snapshots = vi.spyOn(Database.prototype, "snapshot");
+  using snapshots = vi.spyOn(LevelDatabase.prototype, "snapshot");
   await collect(store.select({ range, hostIds: ["h000", "h002"] }));
   await collect(store.select({ range, matchers: [{ label: "__host__", type: "!=", value: "h001" }] }));
   await collect(store.select({ range: { ...range, startMs: blockStartMs + hourMs } }));

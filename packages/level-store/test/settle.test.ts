@@ -1,9 +1,9 @@
 import { setImmediate } from "node:timers/promises";
 import { queryObjects } from "node:v8";
 import type { Fragment, WriteFate } from "@mon/store";
+import { Generation, type GenerationOrigin } from "@mon/store-engine/internal";
 import { Level } from "level";
 import { expect, it, vi } from "vitest";
-import { Generation, type GenerationOrigin } from "../src/head/generation.ts";
 import { ChunkMaker } from "../src/index.ts";
 import { Attempts } from "./attempts.ts";
 import { failSyncs, failWorkers, mendSyncs, mendWorkers } from "./builtins.ts";

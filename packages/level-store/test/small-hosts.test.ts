@@ -1,8 +1,7 @@
 import { type Fragment, fragmentFromSamples, type Matcher, type SeriesSelector } from "@mon/store";
 import { allTime, LabelTally, meteredReads, textOf } from "@mon/store/internal";
+import { GenerationIndex, StoredHosts } from "@mon/store-engine/internal";
 import { describe, expect, it, vi } from "vitest";
-import { GenerationIndex } from "../src/head/generation-index.ts";
-import { StoredHosts } from "../src/hosts/stored-hosts.ts";
 import type { LevelStore } from "../src/index.ts";
 import { collect } from "./contents.ts";
 import { openStore, retireAtOnce, t0, temporaryDirectory } from "./directory.ts";

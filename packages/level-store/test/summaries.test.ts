@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { blockMs, fragmentFromSamples, type SeriesRun } from "@mon/store";
 import { CellReducer, type Reduction, type RunSamples, reductionKinds } from "@mon/store/internal";
+import { PageDecoder } from "@mon/store-engine/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { LevelStore } from "../src/index.ts";
-import { PageDecoder } from "../src/segments/page-decoder.ts";
 import { collect } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 

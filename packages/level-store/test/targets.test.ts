@@ -1,7 +1,6 @@
 import type { Matcher } from "@mon/store";
+import { FoundExtents, SegmentFile } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
-import { FoundExtents } from "../src/query/found-extents.ts";
-import { SegmentFile } from "../src/segments/segment-file.ts";
 import { report } from "./contents.ts";
 import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
 

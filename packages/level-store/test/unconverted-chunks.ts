@@ -6,12 +6,16 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Partition, SeriesColumn } from "@mon/store";
 import { allTime } from "@mon/store/internal";
-import { chunkRecords } from "../src/chunks/chunk-records.ts";
-import { Contents } from "../src/contents.ts";
-import { type ClosedGeneration, closedOf, hostsOfGeneration } from "../src/head/closed-generation.ts";
-import { seriesOf } from "../src/segments/series-parts.ts";
-import { ShapeNumbers } from "../src/segments/shape-numbers.ts";
-import { TargetTable } from "../src/segments/target-table.ts";
+import {
+  type ClosedGeneration,
+  Contents,
+  chunkRecords,
+  closedOf,
+  hostsOfGeneration,
+  ShapeNumbers,
+  seriesOf,
+  TargetTable,
+} from "@mon/store-engine/internal";
 
 /** For a directory, whether its store keeps chunks now. It is looked up when the directory is opened. */
 export const keepsChunks: Map<string, () => boolean> = new Map();

@@ -28,6 +28,7 @@ const sources = [
   "packages/broker-parts/server/src",
   "packages/broker-parts/query-node/src",
   "packages/level-store/src",
+  "packages/support/store-engine/src",
   "packages/redis-store/src",
 ];
 

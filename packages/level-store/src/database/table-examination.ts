@@ -12,8 +12,8 @@ import {
   userKey,
 } from "@mon/leveldb-check/internal";
 import { blockMs } from "@mon/store";
-import type { Loss } from "./damage.ts";
-import { getInteger, maxInstantMs, space, viewOf } from "./key.ts";
+import type { Loss } from "@mon/store-engine/internal";
+import { getInteger, maxInstantMs, space, viewOf } from "@mon/store-engine/internal";
 
 /** What an examination of a table found. */
 export interface TableReport {

@@ -2,9 +2,8 @@ import { constants } from "node:fs";
 import { copyFile, link, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@mon/base/node";
-import type { Loss } from "./damage.ts";
-import { maxInstantMs } from "./key.ts";
-import { jsonOfPayload, jsonPayload, sealed, unseal } from "./record.ts";
+import type { Loss } from "@mon/store-engine/internal";
+import { jsonOfPayload, jsonPayload, maxInstantMs, sealed, unseal } from "@mon/store-engine/internal";
 import { tableLoss } from "./table-examination.ts";
 
 /** The content of a `.loss` file. */

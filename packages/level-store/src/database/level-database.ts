@@ -2,22 +2,20 @@ import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { restrictDirectory } from "@mon/base/node";
 import { DirectoryLock } from "@mon/level-directory/internal";
+import type {
+  Database,
+  Entry,
+  KeyRange,
+  LevelStoreOptions,
+  Operation,
+  ScanOptions,
+  Snapshot,
+} from "@mon/store-engine/internal";
+import { equalBytes, failureOf, isCorruption, lockFailure } from "@mon/store-engine/internal";
 import { Level } from "level";
-import { failureOf, isCorruption, lockFailure } from "../failure.ts";
-import type { LevelStoreOptions } from "../options.ts";
 import { RunMark } from "../write/run-mark.ts";
 import { examineDirectory } from "./directory-examination.ts";
-import { equalBytes } from "./key.ts";
 import { TableLosses } from "./table-losses.ts";
-
-/** A key and its value. */
-export type Entry = [key: Uint8Array, value: Uint8Array];
-
-/** Keys from `gte` on, before `lt`. */
-export interface KeyRange {
-  readonly gte: Uint8Array;
-  readonly lt: Uint8Array;
-}
 
 /** A LevelDB with binary keys. In Node, `level` is classic-level, but its types omit these methods. */
 type BinaryLevel = Level<Uint8Array, Uint8Array> & {
@@ -25,23 +23,7 @@ type BinaryLevel = Level<Uint8Array, Uint8Array> & {
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
 };
 
-/** The snapshots of {@link Database.snapshot}. */
-export type Snapshot = ReturnType<BinaryLevel["snapshot"]>;
-
-/** A change of one key. */
-export type Operation =
-  | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
-  | { readonly type: "del"; readonly key: Uint8Array };
-
-export interface ScanOptions {
-  readonly snapshot?: Snapshot;
-  /** Whether what is read stays in LevelDB's cache; true by default. */
-  readonly fillCache?: boolean;
-  /** Receives LevelDB's corruption error after all readable entries were yielded. Without it, the scan throws. */
-  readonly onDamage?: (reason: string) => void;
-  /** Default `long`. */
-  readonly page?: "long" | "short";
-}
+type LevelSnapshot = ReturnType<BinaryLevel["snapshot"]>;
 
 /** The limits of one step of a scan. The entry that exceeds `bytes` is the last of its page. */
 interface Page {
@@ -61,11 +43,11 @@ const pages = {
   short: { entries: 16, bytes: 8 * 1024 },
 } as const satisfies Record<string, Page>;
 
-/** The number of keys that {@link Database.hop} reads at a time. If it skips them all, it seeks, which costs about as much. */
+/** The number of keys that {@link LevelDatabase.hop} reads at a time. If it skips them all, it seeks, which costs about as much. */
 const hopKeys = 64;
 
 /** An open LevelDB directory, which was locked and verified before opening. Errors are {@link StoreError}s. */
-export class Database {
+export class LevelDatabase implements Database {
   readonly directory: string;
   /** The losses that damaged tables have caused. */
   readonly tableLosses: TableLosses;
@@ -103,7 +85,7 @@ export class Database {
     directory: string,
     options: Required<LevelStoreOptions>,
     suspects: ReadonlySet<number> = new Set(),
-  ): Promise<Database> {
+  ): Promise<LevelDatabase> {
     // What was opened so far, to be closed in reverse when the next step fails.
     const opened: (() => Promise<void>)[] = [];
     try {
@@ -124,7 +106,7 @@ export class Database {
       const level = createLevel(directory, options);
       opened.push(() => level.close());
       await level.open();
-      return new Database(directory, { lock, mark, level, tableLosses, unreadable });
+      return new LevelDatabase(directory, { lock, mark, level, tableLosses, unreadable });
     } catch (cause) {
       for (const close of opened.reverse()) await close();
       throw failureOf(cause, directory);
@@ -156,10 +138,10 @@ export class Database {
   async entriesOf(
     keys: readonly Uint8Array[],
     onDamage: (reason: string) => void,
-    options: Pick<ScanOptions, "snapshot" | "fillCache"> = {},
+    { snapshot, fillCache = true }: Pick<ScanOptions, "snapshot" | "fillCache"> = {},
   ): Promise<Entry[]> {
     try {
-      const values = await this.#level.getMany([...keys], options);
+      const values = await this.#level.getMany([...keys], { fillCache, ...at(snapshot) });
       return keys.flatMap((key, index): Entry[] => {
         const value = values[index];
         return value === undefined ? [] : [[key, value]];
@@ -215,7 +197,7 @@ export class Database {
       ...range,
       fillCache,
       highWaterMarkBytes: bytes,
-      ...(snapshot === undefined ? {} : { snapshot }),
+      ...at(snapshot),
     });
     try {
       for (;;) {
@@ -235,7 +217,7 @@ export class Database {
 
   /** Returns the first `count` keys of a range, or none if LevelDB reports corruption. */
   async firstKeys(range: KeyRange, count: number, snapshot?: Snapshot): Promise<Uint8Array[]> {
-    const iterator = this.#level.keys({ ...range, ...(snapshot === undefined ? {} : { snapshot }) });
+    const iterator = this.#level.keys({ ...range, ...at(snapshot) });
     try {
       return await iterator.nextv(count);
     } catch (cause) {
@@ -257,7 +239,7 @@ export class Database {
       const iterator = this.#level.keys({
         gte,
         lt: range.lt,
-        ...(snapshot === undefined ? {} : { snapshot }),
+        ...at(snapshot),
       });
       try {
         for (let isDense = true; isDense; ) {
@@ -305,6 +287,11 @@ export class Database {
       throw failureOf(cause, this.directory);
     }
   }
+}
+
+function at(snapshot: Snapshot | undefined): { snapshot?: LevelSnapshot } {
+  // A database is given only its own snapshots.
+  return snapshot === undefined ? {} : { snapshot: snapshot as LevelSnapshot };
 }
 
 function createLevel(directory: string, options: Required<LevelStoreOptions>): BinaryLevel {

@@ -9,7 +9,6 @@ import { jsonPayload } from "./database/record.ts";
 import { encodeVersion, formatVersion, versionKey } from "./database/version.ts";
 import { Deleter } from "./deletes/deleter.ts";
 import type { DiskProgress } from "./disk-progress.ts";
-import type { DiskReserve } from "./disk-reserve.ts";
 import { Trimmer } from "./expiry/trimmer.ts";
 import { failureOf } from "./failure.ts";
 import { Generation } from "./head/generation.ts";
@@ -55,7 +54,8 @@ export interface ContentsDeps {
   readonly maker: ChunkMaker;
   readonly retentionMs: () => number;
   readonly expiry: () => Expiry | undefined;
-  readonly reserve: Pick<DiskReserve, "refusal" | "floorBytes"> | undefined;
+  /** Why writes are refused for lack of space, and the free space below which they are. */
+  readonly reserve: { readonly refusal: string | undefined; readonly floorBytes: number } | undefined;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Called once, when nothing more can be written until the directory is reopened. */
   readonly onFailure: (failure: StoreError) => void;

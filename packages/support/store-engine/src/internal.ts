@@ -1,0 +1,76 @@
+/**
+ * Exports for mon's other packages. They are not part of the API, and may change in any minor release.
+ *
+ * @packageDocumentation
+ */
+
+export { fingerprintsOf } from "./checksums/fingerprints.ts";
+export { allChunks } from "./chunks/chunk-key.ts";
+export { chunkRecords } from "./chunks/chunk-records.ts";
+export { storedChunk } from "./chunks/stored-chunk.ts";
+export { Contents } from "./contents.ts";
+export type { Loss } from "./database/damage.ts";
+export { describeLoss } from "./database/damage.ts";
+export type { Database, Entry, KeyRange, Operation, ScanOptions, Snapshot } from "./database/database.ts";
+export {
+  endOfSpace,
+  equalBytes,
+  getInteger,
+  maxInstantMs,
+  singleKey,
+  space,
+  viewOf,
+} from "./database/key.ts";
+export { jsonOfPayload, jsonPayload, sealed, unseal } from "./database/record.ts";
+export { formatVersion } from "./database/version.ts";
+export type { DiskHealth } from "./disk-progress.ts";
+export { DiskProgress, hungAfterMs } from "./disk-progress.ts";
+export { restOfPiece } from "./expiry/piece-expiry.ts";
+export { failureOf, isCorruption, lockFailure } from "./failure.ts";
+export type { ClosedGeneration } from "./head/closed-generation.ts";
+export { closedOf, hostsOfGeneration } from "./head/closed-generation.ts";
+export type { GenerationOrigin } from "./head/generation.ts";
+export { Generation } from "./head/generation.ts";
+export { GenerationIndex } from "./head/generation-index.ts";
+export { Head } from "./head/head.ts";
+export { isHostId } from "./host-blocks.ts";
+export { StoredHosts } from "./hosts/stored-hosts.ts";
+export { fileHeadBytes } from "./journal/journal-file.ts";
+export { aligned, recordHeadBytes } from "./journal/journal-record.ts";
+export { freeOwn } from "./memory.ts";
+export { backlogOf, levelMax, nextMerge } from "./merge/merge-plan.ts";
+export { Merger } from "./merge/merger.ts";
+export type { LevelStoreOptions } from "./options.ts";
+export { resolveOptions } from "./options.ts";
+export { exportChunks } from "./partitions/chunk-export.ts";
+export { damagedParts, listLosses, lostRanges, partWithLoss } from "./partitions/damaged-parts.ts";
+export type { ExportDeps } from "./partitions/partition-export.ts";
+export { exportPartition, exportPieces, storedChecksum } from "./partitions/partition-export.ts";
+export { listPartitions } from "./partitions/partition-list.ts";
+export { FoundExtents } from "./query/found-extents.ts";
+export { literalsOf, PartFilter } from "./query/part-filter.ts";
+export { Search } from "./query/search.ts";
+export { selectSeries } from "./query/select.ts";
+export { SeriesReader } from "./query/series-reader.ts";
+export { Reads } from "./reads.ts";
+export { latestWithRetired } from "./retirement/retired-reads.ts";
+export type { DirectoryRecord, Span } from "./segments/format.ts";
+export {
+  checksumBytes,
+  checksumOf,
+  compressIndex,
+  decompressIndex,
+  rangeOfWindow,
+} from "./segments/format.ts";
+export { PageDecoder } from "./segments/page-decoder.ts";
+export { scrub } from "./segments/scrub.ts";
+export { createCaches, SegmentFile } from "./segments/segment-file.ts";
+export { Directory, Group } from "./segments/segment-index.ts";
+export { Segment, SegmentList } from "./segments/segment-list.ts";
+export { partOf, seriesOf, shapeOf } from "./segments/series-parts.ts";
+export { ShapeKeys } from "./segments/shape-keys.ts";
+export { ShapeNumbers } from "./segments/shape-numbers.ts";
+export { TargetTable } from "./segments/target-table.ts";
+export { SnapshotReader } from "./snapshot/snapshot-reader.ts";
+export type { SnapshotData } from "./snapshot/take-snapshot.ts";
+export { ChunkMaker } from "./threads/chunk-maker.ts";
