@@ -1,6 +1,6 @@
 import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { startedOn, temporaryFile } from "./support/started-node.ts";
+import { startedOn, temporaryFile, writtenBy } from "./support/started-node.ts";
 
 const key = "node-1.example.org";
 const stale = { value: Number.NaN, nan: { high: 0x7ff0_0000, low: 2 } };
@@ -50,6 +50,8 @@ async function setUp(file?: string) {
         }
         if (seconds % 30 === 0) for (const [job, value] of targets) await write(job, { value });
         await vi.advanceTimersByTimeAsync(2_000);
+        // Files are written in real time, which the fake clock would leave behind.
+        await writtenBy(world.broker);
         states.add([...watch.hosts].find((host) => host.key === key)?.state ?? "gone");
       }
       return [...states];

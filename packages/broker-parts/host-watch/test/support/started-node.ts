@@ -31,6 +31,13 @@ export async function temporaryFile(): Promise<string> {
   return join(directory.path, "hosts.jsonl");
 }
 
+const logs = new WeakMap<HostNode, { catchUp(): Promise<void> }>();
+
+/** Resolves once a node's pending records are in its file. */
+export async function writtenBy(node: HostNode): Promise<void> {
+  await logs.get(node)!.catchUp();
+}
+
 /** Starts the host node of a standalone broker, which stops with the test. */
 export async function startedOn(
   file: string | undefined,
@@ -39,11 +46,12 @@ export async function startedOn(
 ): Promise<HostNode> {
   const store = opened ?? new MemoryStore();
   if (opened === undefined) await store.open();
+  const log = new LocalLog(() => file).open(hostsPart);
   const node = new HostNode({
     config: configOf(...set),
     version: "0.1.0",
     cluster: undefined,
-    log: new LocalLog(() => file).open(hostsPart),
+    log,
     rhythmFile: file && join(dirname(file), "host-rhythms.json"),
     isReady: () => true,
     store,
@@ -65,5 +73,6 @@ export async function startedOn(
     await node.stop();
     if (opened === undefined) await store.close();
   });
+  logs.set(node, log);
   return node;
 }
