@@ -31,6 +31,7 @@ interface HeardNumbers extends RouteNumbers {
   isInstance: boolean;
   isForwarded: boolean;
   isWitness: boolean;
+  isScraped: boolean;
 }
 
 const HeardRow: NumberRowClass<HeardNumbers> = defineNumberRow<HeardNumbers>({
@@ -45,6 +46,7 @@ const HeardRow: NumberRowClass<HeardNumbers> = defineNumberRow<HeardNumbers>({
   isInstance: false,
   isForwarded: false,
   isWitness: false,
+  isScraped: false,
 });
 
 /** The state that a host needs only if its reports are unusual. */

@@ -7,6 +7,7 @@ export interface Inspection {
   readonly kind: HostKind;
   /** The labels that all series of the host itself share, without those that name the host. */
   readonly labels: ReadonlyMap<string, string>;
+  readonly hasUp: boolean;
 }
 
 /** Prefixes of machine-level metrics from mon-agent, the Collector, node_exporter, windows_exporter and Telegraf. */
@@ -61,6 +62,7 @@ export function inspect(bytes: Uint8Array): Inspection | undefined {
   let shared: number[] | undefined;
   let isMachine = false;
   let isInstance = false;
+  let hasUp = false;
   const isShared = (position: number): boolean => cursor.hasLabelAt(position);
   const isNamed = (prefix: Uint8Array): boolean => cursor.nameStartsWith(prefix);
   for (cursor.open(bytes); cursor.next(); ) {
@@ -70,6 +72,7 @@ export function inspect(bytes: Uint8Array): Inspection | undefined {
       shared = cursor.labelPositions();
     } else if (!shared.every(isShared)) shared = shared.filter(isShared);
     isMachine ||= machinePrefixesByFirstByte.get(cursor.firstByteOfName)?.some(isNamed) === true;
+    hasUp ||= cursor.nameIs(up);
     isInstance ||= cursor.nameIs(targetInfo) && hasPodLabel(cursor.labels());
   }
   if (shared === undefined) return undefined;
@@ -82,7 +85,11 @@ export function inspect(bytes: Uint8Array): Inspection | undefined {
       !omitted.includes(name) && !name.startsWith("__") && name.length + value.length <= labelLengthMax;
     if (isKept && labels.length < labelsMax) labels.push(label);
   }
-  return { kind: isMachine ? "machine" : isInstance ? "instance" : "sender", labels: internLabels(labels) };
+  return {
+    kind: isMachine ? "machine" : isInstance ? "instance" : "sender",
+    labels: internLabels(labels),
+    hasUp,
+  };
 }
 
 /** Returns what a report shows about the origin of its host's samples. `up` shows nothing, because remote write may send it alone. */

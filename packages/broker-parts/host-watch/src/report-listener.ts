@@ -85,10 +85,7 @@ export class ReportListener {
   received(reports: readonly Fragment[], link?: SenderLink): void {
     const atMs = this.#deps.now();
     const monotonicMs = this.#deps.monotonicNow();
-    const first = reports[0];
-    const hasSeveralHosts = reports.some(({ hostId }) => hostId !== first?.hostId);
-    const channel =
-      link && this.senders.channelOf(link, first && this.#routeOf(first.hostId), hasSeveralHosts);
+    const channel = link && this.senders.channelOf(link, reports);
     let mate: HeardHost | undefined;
     for (const report of reports) {
       const { timestampMs } = report;
@@ -135,7 +132,11 @@ export class ReportListener {
     const offsetMs = this.#deps.now() - monotonicMs;
     for (const { hostId, rhythm } of this.#hosts.all())
       if (rhythm !== undefined && rhythm.lastMs > monotonicMs - repeatedMs)
-        this.#deps.heard(hostId, reportOf(rhythm, Math.round(rhythm.lastMs + offsetMs), rhythm.lastDelayMs));
+        this.#deps.heard(hostId, {
+          atMs: Math.round(rhythm.lastMs + offsetMs),
+          delayMs: rhythm.lastDelayMs,
+          known: rhythm.known,
+        });
   }
 
   #hostOf({ hostId }: Fragment, monotonicMs: number): HeardHost | undefined {
@@ -226,6 +227,7 @@ export class ReportListener {
     const { bytes } = report;
     const found = inspect(bytes);
     if (found !== undefined && host.channel !== undefined) host.labels = senderLabelsOf(found.labels);
+    if (found?.hasUp === true) host.isScraped = true;
     const { kind, origin } = host;
     if (origin !== "own") host.origin = hostOriginOf(bytes) ?? origin;
     if (strongerKind(kind, found?.kind ?? kind) !== kind || host.origin !== origin)
@@ -255,12 +257,8 @@ export class ReportListener {
     }
     if (host.rhythm === undefined) host.rhythm = new ReportRhythm(monotonicMs, delayMs);
     else host.rhythm.heard(monotonicMs, delayMs);
-    heard(hostId, reportOf(host.rhythm, atMs, delayMs));
+    heard(hostId, { atMs, delayMs, known: host.rhythm.known });
   }
-}
-
-function reportOf({ intervalMs, ageMs }: ReportRhythm, atMs: number, delayMs: number): HeardReport {
-  return { atMs, delayMs, known: intervalMs === undefined ? undefined : { intervalMs, ageMs } };
 }
 
 /** Whether a host was recently seen with old, derived or unnamed samples. */

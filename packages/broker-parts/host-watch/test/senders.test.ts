@@ -128,7 +128,7 @@ describe.each([1, 3])("behind a load balancer that pools its connections to %i b
     ["programs", 4_500, { program: "vmagent" }, {}, "vmagent at 127.0.0.1"],
     ["labels", 0, { labels: { site: "east" } }, { labels: { site: "west" } }, `${name} (site=east)`],
     ["labels", 4_500, { labels: { site: "east" } }, {}, `${name} (site=east)`],
-    ["requests", 4_500, { isScraper: true }, { isScraper: true }, name],
+    ["requests", 4_500, { isScraper: true, hasUp: true }, { isScraper: true, hasUp: true }, name],
   ])(
     "senders are told apart by their %s, with batches of %i ms",
     async (_by, batchMs, ofEast, ofWest, late) => {
@@ -145,4 +145,26 @@ describe.each([1, 3])("behind a load balancer that pools its connections to %i b
       expect([world.down, world.lateSenders]).toEqual([["west-3"], [`${late}: 10`]]);
     },
   );
+});
+
+describe.each<[string, Partial<Transport>]>([
+  ["its own connection", { keepsAlive: true }],
+  ["a pooled connection", { isPooled: true }],
+  ["a load balancer that names it", { isForwarded: true }],
+])("a gateway that sends no `up` through %s", (_, transport) => {
+  it.each([
+    ["no labels", () => ({})],
+    ["a site for each host", (hostId: string) => ({ site: `site-${Number(hostId.slice(4)) % 7}` })],
+  ])("is not late if whole requests of its hosts stop, with %s", async (_labels, labelsOf) => {
+    const gateway = Object.assign(new Sender("web", 30), { isScraper: true, labelsOf });
+    const other = Object.assign(new Sender("db", 6), { isScraper: true, program: "vmagent" });
+    await using world = new SenderWorld({ brokers: 1, keepsAlive: false, batchMs: 2_500, ...transport }, [
+      gateway,
+      other,
+    ]);
+    await world.pass(4 * minute);
+    for (const key of gateway.hosts.slice(10, 25)) gateway.dead.add(key);
+    await world.pass(minute);
+    expect([world.down, world.lateSenders]).toEqual([[...gateway.dead].sort(), []]);
+  });
 });

@@ -1,4 +1,4 @@
-import { type BrokerView, type Failure, reconnectMs } from "./down-decision.ts";
+import { type BrokerView, type Failure, isInterrupted, reconnectMs } from "./down-decision.ts";
 
 /** When a broker doubts that failing hosts are down, and for how long. */
 export interface DoubtOptions {
@@ -98,6 +98,13 @@ export class BrokerCondition {
   /** Whether this broker may have missed reports since a time. */
   mayHaveMissed(sinceMs: number): boolean {
     return this.#cutOff !== undefined || sinceMs < this.#reconnectedMs;
+  }
+
+  /** Whether an interruption of this broker still explains a silence that began at a time. */
+  explains(sinceMs: number, intervalMs: number): boolean {
+    const nowMs = this.#observedMs;
+    const times = { nowMs, reconnectedMs: this.#reconnectedMs, explainedUntilMs: this.#explainedUntilMs };
+    return nowMs < sinceMs + this.doubtTimeoutMs && isInterrupted(times, intervalMs);
   }
 
   /** Records a report, a heartbeat, or a response to a check. */

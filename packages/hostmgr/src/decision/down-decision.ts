@@ -62,6 +62,18 @@ export function reconnectMs(outageMs: number): number {
   return Math.min(outageMs, reconnectMsMax);
 }
 
+/** Whether an interruption of the broker explains that a host with this interval is silent. */
+export function isInterrupted(
+  {
+    nowMs,
+    reconnectedMs,
+    explainedUntilMs,
+  }: Pick<BrokerView, "nowMs" | "reconnectedMs" | "explainedUntilMs">,
+  intervalMs: number,
+): boolean {
+  return nowMs <= Math.min(reconnectedMs + returnedIntervals * intervalMs, explainedUntilMs);
+}
+
 /** Decides whether a failing host is down now. It is a pure function, and the first condition that applies decides. */
 export function decideDown(failure: Failure, opinion: PeerOpinion, view: BrokerView): "down" | DoubtReason {
   const { kind, sinceMs, intervalMs, isLocal } = failure;
@@ -74,8 +86,7 @@ export function decideDown(failure: Failure, opinion: PeerOpinion, view: BrokerV
   if (nowMs >= Math.max(sinceMs + doubtTimeoutMs, view.rejoinedMs)) return "down";
 
   if (opinion !== "unknown") return opinion === "down" ? "down" : "unconfirmed";
-  const returnedMs = view.reconnectedMs + returnedIntervals * intervalMs;
-  if (nowMs <= Math.min(returnedMs, view.explainedUntilMs)) return "interrupted";
+  if (isInterrupted(view, intervalMs)) return "interrupted";
   // A sender that makes progress also shows that the network works, however many of its hosts fail.
   if (failure.hasSenderPassed !== undefined) return failure.hasSenderPassed ? "down" : "sender";
   // The hosts of a mass failure share the deadline of the first one, so that they go down together.

@@ -19,6 +19,7 @@ import { HostAdmission } from "./host-admission.ts";
 import type { HostMonitorDeps, HostMonitorOptions } from "./host-monitor-options.ts";
 import { type HostPage, type HostQuery, pageOf } from "./host-page.ts";
 import { isHistoryOnly, profileAfter } from "./host-profile.ts";
+import type { HostRecord } from "./host-record.ts";
 import { HostRegistry, type RegistryTransition } from "./host-registry.ts";
 import { HostShare, type OwnerOf } from "./host-share.ts";
 import { HostWriter, type HostWriterStats } from "./host-writer.ts";
@@ -380,6 +381,7 @@ export class HostMonitor {
   reshare(ownerOf: OwnerOf): void {
     const keys = [...this.#registry.hosts].map(({ key }) => key);
     const { gained, lost } = this.#share.reshare(keys, ownerOf);
+    this.#reports.reshared();
     for (const { hostKey, to } of lost) {
       const handover = this.#registry.handOver(hostKey);
       if (handover !== undefined && to !== undefined) this.#deps.handOver?.(to, hostKey, handover);
@@ -411,10 +413,12 @@ export class HostMonitor {
   agreedOn(keys: readonly string[] | undefined): void {
     const { agreed } = this.#deps;
     const transitions: RegistryTransition[] = [];
+    const recordOf = (key: string): HostRecord | undefined => agreed.record(key);
     const all = keys ?? Array.from(agreed.records(), ({ key }) => key);
     for (const key of all) {
       if (this.isMine(key)) {
         // This broker owns the host, but a broker with an older ring may have overwritten its record. Compare it again.
+        this.#reports.takeRecordedAge(key, recordOf);
         this.#writer.touched(key);
         continue;
       }

@@ -13,6 +13,8 @@ const labelsMax = 64;
 const labelValueLengthMax = 2_048;
 
 const closeShare = 0.001;
+/** Two brokers may differ by this many milliseconds on the time of a first report. */
+const sameAgeMs = 2_000;
 const noNames: readonly string[] = [];
 const nameLists = new Interner<readonly string[]>();
 const profiles = new Interner<HostProfile | undefined>();
@@ -59,6 +61,20 @@ export function profileAfter(
     profile.firstReportMs = firstReportMs;
     profile.origin = origin;
     profile.sender = sender;
+  });
+}
+
+/** Returns a profile with the age of its host that another broker has found, if that is greater; otherwise the same object. */
+export function withAge(
+  profile: HostProfile,
+  other: Pick<HostProfile, "kind" | "firstReportMs">,
+): HostProfile {
+  const { kind, firstReportMs = Number.POSITIVE_INFINITY } = other;
+  if (profile.kind !== "sender" || profile.firstReportMs === undefined) return profile;
+  if (kind !== "machine" && firstReportMs > profile.firstReportMs - sameAgeMs) return profile;
+  return changedProfile(profile, (draft) => {
+    draft.kind = kind;
+    draft.firstReportMs = other.firstReportMs;
   });
 }
 

@@ -6,10 +6,11 @@ import {
   type Reporting,
   type SilenceOptions,
 } from "../silence/report-deadlines.ts";
+import { agedIntervals, type KnownRhythm } from "../silence/report-rhythm.ts";
 import { type SenderState, SenderWaits } from "../silence/sender-waits.ts";
 import type { HostProfile, HostSender } from "./host.ts";
 import type { HostMonitorDeps } from "./host-monitor-options.ts";
-import { changedProfile, mayEnd } from "./host-profile.ts";
+import { changedProfile, mayEnd, splitRecordLabels, withAge } from "./host-profile.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { HostRegistry } from "./host-registry.ts";
 import type { HostWriter } from "./host-writer.ts";
@@ -20,6 +21,8 @@ import { failedCheckReason, reportReasons } from "./verdict.ts";
 const stoppingMs = 3_600_000;
 /** A rhythm is replicated again when its timeout has changed by this factor, so that jitter causes no writes. */
 const rhythmFactor = 1.4;
+/** The hosts that this broker has gained have reported within this many milliseconds after a change of the ring, plus two intervals. */
+const gainedMs = 120_000;
 
 export interface ReportTrackerDeps
   extends Pick<HostMonitorDeps, "formerRhythm" | "senderProgress" | "isUnscraped"> {
@@ -42,17 +45,21 @@ export class ReportTracker {
   readonly #senders: SenderWaits | undefined;
   #shortLivedMs: number;
   #hasSenderNews = false;
+  /** When this broker started, or its share of the hosts last changed. */
+  #resharedMs: number;
 
   constructor(deps: ReportTrackerDeps, options: SilenceOptions) {
     const { clock, registry, condition, senderProgress } = deps;
     this.#deps = deps;
     this.scanMs = options.scanMs;
     this.#shortLivedMs = options.shortLivedMs;
+    this.#resharedMs = clock.monotonicNow();
     this.#deadlines = new ReportDeadlines(clock.monotonicNow(), options, {
       mayEnd: (key, lastMs) => this.#mayEnd(key, lastMs),
       isDown: (key) => registry.host(key)?.state === "down",
       mayHaveMissed: (sinceMs) => condition.mayHaveMissed(sinceMs),
       isQueued: (key) => this.senderStateOf(key) === "lagging",
+      isSpared: (key, silentMs) => this.#isSpared(key, silentMs),
     });
     this.#senders =
       senderProgress &&
@@ -98,9 +105,39 @@ export class ReportTracker {
     const atMs = clock.toMonotonic(report.atMs);
     condition.heard(key, atMs);
     const { delayMs, known, isLast } = report;
+    if (known !== undefined && atMs < this.#resharedMs + gainedMs + 2 * known.intervalMs)
+      this.#takeKnownAge(key, report.atMs, known);
     if (!this.#deadlines.heard(key, { atMs, delayMs, known, isLast }) && !isUrgent) return;
     this.#publish(key);
     this.saveRhythm(key);
+  }
+
+  /** Records that this broker's share of the hosts has changed. */
+  reshared(): void {
+    this.#resharedMs = this.#deps.clock.monotonicNow();
+  }
+
+  /** The previous owner may not have written a new host's record, but the brokers that receive its reports know its age. */
+  #takeKnownAge(key: string, atMs: number, { intervalMs, ageMs }: KnownRhythm): void {
+    if (ageMs > (agedIntervals + 0.5) * intervalMs)
+      this.#takeAge(key, { kind: "sender", firstReportMs: Math.round(atMs - ageMs) });
+  }
+
+  /** Keeps the age in a record that arrives only after this broker has heard the host, as after a restart. */
+  takeRecordedAge(key: string, recordOf: (key: string) => HostRecord | undefined): void {
+    if (this.#deps.registry.host(key)?.profile?.kind !== "sender") return;
+    const record = recordOf(key);
+    const profile = record && splitRecordLabels(record.labels).profile;
+    if (profile !== undefined) this.#takeAge(key, profile);
+  }
+
+  #takeAge(key: string, found: Pick<HostProfile, "kind" | "firstReportMs">): void {
+    const { registry, writer } = this.#deps;
+    const before = registry.host(key)?.profile;
+    const profile = before && withAge(before, found);
+    if (profile === undefined || profile === before) return;
+    registry.setProfile(key, profile);
+    writer.touched(key);
   }
 
   /** Copies a host's rhythm to its replicated profile, if it has changed much. */
@@ -181,6 +218,17 @@ export class ReportTracker {
   #mayEnd(key: string, lastMs: number): boolean | undefined {
     const host = this.#deps.registry.host(key);
     return host && mayEnd(host, this.#deps.clock.toWall(lastMs), this.#shortLivedMs);
+  }
+
+  /** A host that ends starts its way to a machine again, so one that this broker may just have missed does not end yet. */
+  #isSpared(key: string, silentMs: number): boolean {
+    const { registry, condition } = this.#deps;
+    const rhythm = registry.host(key)?.profile?.kind === "sender" ? this.#deadlines.rhythm(key) : undefined;
+    return (
+      rhythm !== undefined &&
+      condition.explains(silentMs, rhythm.intervalMs) &&
+      this.#mayEnd(key, rhythm.lastMs) === true
+    );
   }
 
   #setSender(key: string, sender: HostSender | undefined): void {

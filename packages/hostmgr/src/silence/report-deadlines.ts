@@ -110,6 +110,8 @@ export interface ReportDeadlinesDeps {
   readonly mayHaveMissed: (sinceMs: number) => boolean;
   /** Whether a host's late report is still in the queue of its sender. By default none is. */
   readonly isQueued?: (key: string) => boolean;
+  /** Whether a host that has been silent since a time must neither end nor count as silent yet. By default none is spared. */
+  readonly isSpared?: (key: string, silentMs: number) => boolean;
 }
 
 /** What is known of a host that was reporting before this broker began to watch it. */
@@ -315,6 +317,7 @@ export class ReportDeadlines {
         if (host.hasEnded) ended.push(key);
         else if (!host.isSettled && knownMs >= host.silentMs + awayMs) away.push(key);
       } else if (knownMs >= host.silentMs) {
+        if (!host.hasEnded && this.#deps.isSpared?.(key, host.silentMs) === true) return;
         const outcome = this.#classify(key, host);
         (outcome === "ended" ? ended : outcome === "lapsed" ? lapsed : changed).push(key);
         host.is = "silent";

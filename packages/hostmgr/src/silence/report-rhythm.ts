@@ -44,9 +44,12 @@ const establishedAfterMs = 300_000;
 /** The interval that one broker has learned for a host, as it passes it to another broker. */
 export interface KnownRhythm {
   readonly intervalMs: number;
-  /** For how long the host has reported. */
+  /** For how long the host has reported. A value above {@link agedIntervals} intervals includes no silence. */
   readonly ageMs: number;
 }
+
+/** A host of this age, in intervals, keeps its known interval at another broker. */
+export const agedIntervals: number = knownIntervals + 1;
 
 const RhythmRow = defineNumberRow({
   firstMs: 0,
@@ -125,6 +128,14 @@ export class ReportRhythm {
   /** The usual time between two reports; undefined until it is known. */
   get intervalMs(): number | undefined {
     return this.#isKnown ? this.#row.intervalMs : undefined;
+  }
+
+  /** What to pass to the host's owner; undefined until the interval is known. */
+  get known(): KnownRhythm | undefined {
+    if (!this.#isKnown) return undefined;
+    const { intervalMs, lastMs, returnedMs } = this.#row;
+    const leastMs = agedIntervals * Math.max(intervalMs, intervalMsMin);
+    return { intervalMs, ageMs: Math.min(this.ageMs, Math.max(lastMs - returnedMs, leastMs)) };
   }
 
   /** Whether the interval is known. That needs elapsed time as well as gaps, because a burst of reports reveals no interval. */

@@ -29,9 +29,8 @@ export class Channel {
     this.name = name;
   }
 
-  /** Whether a call seems to be of another sender: it has another name, or its host has the labels of only some of the other hosts. */
-  isForeign(link: SenderLink, route: Route | undefined): boolean {
-    if (link.name !== this.name) return true;
+  /** Whether a host has the labels of only some of the other hosts, so that it seems to be of another sender. */
+  isForeign(route: Route | undefined): boolean {
     if (route?.isWitness !== true) return false;
     const isAlike = (other: Route): boolean => other.labels.text === route.labels.text;
     const { routes } = this;
@@ -109,6 +108,8 @@ export interface Route extends RouteNumbers {
   readonly hostId: string;
   /** Whether the id is that of a real host. Every sender may report a `localhost` or a job of the same name. */
   readonly isWitness: boolean;
+  /** Whether it has had an `up`. Its sender then keeps reporting it when it is dead. */
+  readonly isScraped: boolean;
   readonly labels: SenderLabels;
   /** The channels of the last two reports. There is none until a report has come by a call that may carry other hosts. */
   channel: Channel | undefined;

@@ -27,6 +27,8 @@ const witnessMs = 600_000;
 const lagIntervalsMin = 0.9;
 const never = Number.NEGATIVE_INFINITY;
 
+type Reports = readonly { readonly hostId: string }[];
+
 export interface SenderLogDeps {
   /** Milliseconds since the Unix epoch. */
   readonly now: () => number;
@@ -46,42 +48,56 @@ export class SenderLog {
   readonly #channels = new WeakMap<object, Channel>();
   /** The connections on which a load balancer has sent the calls of several senders. */
   readonly #pooled = new WeakSet<object>();
-  /** For each name, the channel of the calls that have neither a second host nor an earlier call on their connection. */
-  readonly #lone: LRUCache<string, Channel>;
+  /** For each name, the channel of the calls whose sender neither their connection nor their hosts show. */
+  readonly #byName: LRUCache<string, Channel>;
   /** For each name, one host. After a restart of the brokers, a host that has not returned has no other witness. */
   readonly #named: LRUCache<string, Route>;
 
   constructor(deps: SenderLogDeps) {
     this.#deps = deps;
     const limit = { maxSize: deps.sendersMax, sizeCalculation: () => 1 };
-    this.#lone = new LRUCache(limit);
+    this.#byName = new LRUCache(limit);
     this.#named = new LRUCache(limit);
   }
 
-  /**
-   * Returns the channel of some reports.
-   *
-   * @param first - the host of the first one, if it has reported before
-   */
-  channelOf(link: SenderLink, first: Route | undefined, hasSeveralHosts: boolean): Channel {
-    const { connection = link } = link;
-    if (this.#channels.get(connection)?.isForeign(link, first)) this.#pooled.add(connection);
+  /** Returns the channel of some reports that have arrived together. */
+  channelOf(link: SenderLink, reports: Reports): Channel {
+    const { connection } = link;
+    const firstId = reports[0]?.hostId;
+    const first = firstId === undefined ? undefined : this.#deps.routeOf(firstId);
+    const hasSeveralHosts = reports.some(({ hostId }) => hostId !== firstId);
+    const isShared = connection === undefined || this.#isPooled(connection, link, first, reports);
     // A scraper keeps reporting a dead host, so the hosts of one request suffice, and they are of one sender also on a pooled connection.
-    const key = this.#pooled.has(connection) || (hasSeveralHosts && link.isScraper) ? link : connection;
+    const isScrape = hasSeveralHosts && link.isScraper === true && first?.isScraped === true;
+    const key = isShared || isScrape ? link : connection;
     const channel = this.#channels.get(key) ?? new Channel(link.name);
     this.#channels.set(key, channel);
     channel.link ??= link;
-    if (
-      first === undefined ||
-      hasSeveralHosts ||
-      link.isStream ||
-      channel.link !== link ||
-      channel.routes.length > 0
-    )
+    const isNew = channel.link === link && channel.routes.length === 0;
+    if (first === undefined || !isNew || isScrape || link.isStream || (hasSeveralHosts && !isShared))
       return channel;
-    const name = link.name + first.labels.text;
-    if (!this.#lone.has(name)) this.#lone.set(name, new Channel(link.name));
-    return this.#lone.get(name)!;
+    const name = link.name + (this.#hasOwnLabels(first, reports) ? first.labels.text : "");
+    if (!this.#byName.has(name)) this.#byName.set(name, new Channel(link.name));
+    return this.#byName.get(name)!;
+  }
+
+  /** Whether a connection has carried the calls of several senders, including this call. */
+  #isPooled(connection: object, { name }: SenderLink, first: Route | undefined, reports: Reports): boolean {
+    if (this.#pooled.has(connection)) return true;
+    const channel = this.#channels.get(connection);
+    if (channel === undefined) return false;
+    const isPooled =
+      channel.name !== name || (channel.isForeign(first) && this.#hasOwnLabels(first!, reports));
+    if (isPooled) this.#pooled.add(connection);
+    return isPooled;
+  }
+
+  /** Whether the labels of a host are those of its sender. They are not if they differ within one request. */
+  #hasOwnLabels({ labels }: Route, reports: Reports): boolean {
+    return reports.every(({ hostId }) => {
+      const other = this.#deps.routeOf(hostId);
+      return other?.isWitness !== true || other.labels.text === labels.text;
+    });
   }
 
   /** Records a report of any kind, also one that says that its host cannot be reached. */

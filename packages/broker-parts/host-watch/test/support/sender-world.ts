@@ -17,6 +17,8 @@ export interface Transport {
   readonly batchMs: number;
   /** Whether a load balancer sends all requests to the next broker, on one connection for each broker. */
   readonly isPooled?: boolean;
+  /** Whether that load balancer names the sender's address, so that the connection says nothing. */
+  readonly isForwarded?: boolean;
 }
 
 /** A queue that scrapes its hosts evenly over the interval, and sends the scrapes in order. All have the same address. */
@@ -30,7 +32,12 @@ export class Sender {
   /** The share of its timestamps' pace at which the queue drains. */
   speed = Number.POSITIVE_INFINITY;
   program = "Prometheus";
+  metric = "node_load1";
+  /** Whether it uses remote write, and whether its hosts have an `up`. */
   isScraper = false;
+  hasUp = false;
+  /** The labels of each host. */
+  labelsOf = (_hostId: string): Record<string, string> => this.labels;
   connection = {};
   queue: { hostId: string; timestampMs: number }[] = [];
   sentUntilMs = 0;
@@ -49,12 +56,16 @@ export class SenderWorld {
   /** When each host first went down, and each change of a host from healthy to suspect. */
   readonly downAt = new Map<string, number>();
   readonly suspected: string[] = [];
+  /** Whether the brokers can commit records, and whether they reach each other. */
+  canCommit = true;
+  arePeersReachable = true;
   readonly #transport: Transport;
   readonly #senders: readonly Sender[];
   readonly #fsms: HostsFsm[];
   #monitors: HostMonitor[] = [];
   #listeners: ReportListener[] = [];
   readonly #states = new Map<string, string>();
+  #killed: number | undefined;
 
   constructor(transport: Transport, senders: readonly Sender[]) {
     this.#transport = transport;
@@ -81,6 +92,38 @@ export class SenderWorld {
     this.#start();
   }
 
+  /** Kills a broker. The next one gets its hosts and its requests. */
+  async kill(index: number): Promise<void> {
+    await this.#monitors[index]!.stop();
+    this.#killed = index;
+    this.#reshare();
+  }
+
+  /** Starts the killed broker, which gets the records only after `catchUpMs`. */
+  async revive(catchUpMs: number): Promise<void> {
+    const index = this.#killed!;
+    let agreed = new HostsFsm();
+    this.#killed = undefined;
+    this.#listeners[index] = this.#listener();
+    this.#monitors[index] = this.#monitor(index, {
+      record: (key) => agreed.record(key),
+      records: () => agreed.records(),
+    });
+    this.#monitors[index].start();
+    this.canCommit = false;
+    this.#reshare();
+    await this.pass(catchUpMs);
+    agreed = this.#fsms[index]!;
+    this.#monitors[index].agreedOn(undefined);
+    this.canCommit = true;
+  }
+
+  #reshare(): void {
+    const live = (_: unknown, index: number) => index !== this.#killed;
+    for (const monitor of this.#monitors.filter(live)) monitor.reshare((key) => `${this.#indexOf(key)}`);
+    for (const listener of this.#listeners.filter(live)) listener.repeat();
+  }
+
   async pass(lengthMs: number): Promise<void> {
     for (let passedMs = 0; passedMs < lengthMs; passedMs += stepMs) {
       await this.clock.advance(stepMs);
@@ -100,7 +143,7 @@ export class SenderWorld {
 
   #step(sender: Sender, index: number): void {
     const nowMs = this.clock.now();
-    const { keepsAlive, batchMs, brokers } = this.#transport;
+    const { keepsAlive, batchMs, brokers, isPooled, isForwarded } = this.#transport;
     for (const [i, hostId] of sender.hosts.entries()) {
       const offsetMs = Math.floor(((i / sender.hosts.length) * intervalMs) / stepMs) * stepMs;
       if (nowMs % intervalMs === offsetMs && sender.state !== "stopped" && !sender.dead.has(hostId))
@@ -116,18 +159,28 @@ export class SenderWorld {
     sender.sentAtMs = nowMs;
     // A backlog takes several requests, as in Prometheus.
     const sent = sender.queue.splice(0, Math.min(due.length, batchMs === 0 ? 1 : 20));
-    const labels = Object.entries(sender.labels).map(([name, value]) => ({ name, value }));
-    const sample = { name: "node_load1", labels, value: 1, kind: 1, flags: 0 } as const;
-    const listener = this.#listeners[(keepsAlive ? index : sender.requests++) % brokers]!;
-    const connection = keepsAlive ? sender.connection : this.#transport.isPooled ? listener : {};
+    const samplesOf = (hostId: string) =>
+      [sender.metric, ...(sender.hasUp ? ["up"] : [])].map(
+        (name) => ({ name, labels: sender.labelsOf(hostId), value: 1, kind: 1 }) as const,
+      );
+    const listener = this.#listeners[this.#liveOf((keepsAlive ? index : sender.requests++) % brokers)]!;
+    const connection = keepsAlive ? sender.connection : isPooled ? listener : {};
     listener.received(
-      sent.map(({ hostId, timestampMs }) => fragmentFromSamples(hostId, timestampMs, [sample])),
-      { name: `${sender.program} at 127.0.0.1`, connection, isScraper: sender.isScraper },
+      sent.map(({ hostId, timestampMs }) => fragmentFromSamples(hostId, timestampMs, samplesOf(hostId))),
+      {
+        name: `${sender.program} at 127.0.0.1`,
+        connection: isForwarded ? undefined : connection,
+        isScraper: sender.isScraper,
+      },
     );
   }
 
   #indexOf(key: string): number {
-    return Number(key.split("-")[1]) % this.#transport.brokers;
+    return this.#liveOf(Number(key.split("-")[1]) % this.#transport.brokers);
+  }
+
+  #liveOf(index: number): number {
+    return index === this.#killed ? (index + 1) % this.#transport.brokers : index;
   }
 
   #ownerOf(key: string): HostMonitor {
@@ -135,8 +188,27 @@ export class SenderWorld {
   }
 
   #start(): void {
-    const { clock } = this;
-    const now = () => clock.now();
+    this.#listeners = this.#fsms.map(() => this.#listener());
+    this.#monitors = this.#fsms.map((agreed, i) => this.#monitor(i, agreed));
+    for (const monitor of this.#monitors) monitor.start();
+  }
+
+  #listener(): ReportListener {
+    const now = () => this.clock.now();
+    return new ReportListener({
+      now,
+      monotonicNow: now,
+      hasPeers: this.#transport.brokers > 1,
+      hostsMax: 1_000,
+      seen: (hostId, shown) => this.#ownerOf(hostId).see({ source: "report", hostId, ...shown, atMs: now() }),
+      heard: (hostId, report) => this.#ownerOf(hostId).reported(hostId, report),
+      unnamed: () => {},
+      sawLabels: () => {},
+      sawIdentity: () => {},
+    });
+  }
+
+  #monitor(index: number, agreed: Pick<HostsFsm, "record" | "records">): HostMonitor {
     const others = this.#transport.brokers - 1;
     const senderProgress = async (questions: readonly SenderQuestion[]) =>
       new Map(
@@ -145,37 +217,19 @@ export class SenderWorld {
           return views.length === 0 ? [] : [[question.key, combined(views)] as const];
         }),
       );
-    this.#listeners = this.#fsms.map(
-      () =>
-        new ReportListener({
-          now,
-          monotonicNow: now,
-          hasPeers: others > 0,
-          hostsMax: 1_000,
-          seen: (hostId, shown) =>
-            this.#ownerOf(hostId).see({ source: "report", hostId, ...shown, atMs: now() }),
-          heard: (hostId, report) => this.#ownerOf(hostId).reported(hostId, report),
-          unnamed: () => {},
-          sawLabels: () => {},
-          sawIdentity: () => {},
-        }),
-    );
-    this.#monitors = this.#fsms.map(
-      (agreed, i) =>
-        new HostMonitor({
-          clock,
-          probes: {} as never,
-          self: `${i}`,
-          ownerOf: (key) => `${this.#indexOf(key)}`,
-          checksOf: () => [],
-          agreed,
-          propose: async (command) => {
-            for (const fsm of this.#fsms) fsm.apply([{ data: encodeHostsCommand(command) }]);
-          },
-          peers: () => ({ all: others, reachable: others }),
-          senderProgress,
-        }),
-    );
-    for (const monitor of this.#monitors) monitor.start();
+    return new HostMonitor({
+      clock: this.clock,
+      probes: {} as never,
+      self: `${index}`,
+      ownerOf: (key) => `${this.#indexOf(key)}`,
+      checksOf: () => [],
+      agreed,
+      propose: async (command) => {
+        if (!this.canCommit) throw new Error("no leader");
+        for (const fsm of this.#fsms) fsm.apply([{ data: encodeHostsCommand(command) }]);
+      },
+      peers: () => ({ all: others, reachable: this.arePeersReachable ? others : others - 1 }),
+      senderProgress,
+    });
   }
 }
