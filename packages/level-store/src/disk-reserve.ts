@@ -1,15 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { appendFile, rm, stat, statfs, truncate } from "node:fs/promises";
 import { join } from "node:path";
+import type { Reserve, ReserveDeps } from "@mon/store-engine/internal";
 
-export interface DiskReserveDeps {
+export interface DiskReserveDeps extends ReserveDeps {
   readonly directory: string;
   /** Returns the size of the store without the reserve. */
   readonly storeBytes: () => Promise<number>;
-  readonly largestSegmentBytes: () => number;
   readonly now: () => number;
-  /** Called when {@link DiskReserve.refusal} begins or ends. */
-  readonly onChange: (refusal: string | undefined) => void;
 }
 
 export const reserveFileName = "RESERVE";
@@ -30,7 +28,7 @@ const checkIntervalMs = 250;
  * some space. When the disk is full, half of that file is released for small writes such as a broker's Raft log. The other half is
  * released only during {@link lend}, so that a program that keeps writing does not take it too.
  */
-export class DiskReserve {
+export class DiskReserve implements Reserve {
   /** Why writes are refused; undefined while there is room. */
   refusal: string | undefined;
   /** The free space below which writes are refused. It includes room to rewrite one segment without its deleted samples. */

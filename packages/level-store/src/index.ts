@@ -5,8 +5,6 @@
  * @packageDocumentation
  */
 
-export type { LevelStoreOptions } from "@mon/store-engine/internal";
+export type { LevelStoreLogger, LevelStoreOptions, LevelStoreStats } from "@mon/store-engine/internal";
 export { ChunkMaker } from "@mon/store-engine/internal";
 export { LevelStore, type LevelStoreDeps } from "./level-store.ts";
-export type { LevelStoreStats } from "./stats.ts";
-export type { LevelStoreLogger } from "./store-directory.ts";

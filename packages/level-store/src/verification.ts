@@ -7,25 +7,19 @@ import {
   type TableEntry,
   tableName,
 } from "@mon/leveldb-check/internal";
+import type { VerifyResult } from "@mon/store/internal";
 import type { Contents } from "@mon/store-engine/internal";
 import {
   describeLoss,
   endOfSpace,
   freeOwn,
-  rangeOfWindow,
-  scrub,
   singleKey,
   space,
   storedChunk,
+  verifySegments,
 } from "@mon/store-engine/internal";
 import type { LevelDatabase } from "./database/level-database.ts";
 import { examineTable, type TableReport } from "./database/table-examination.ts";
-
-/** What a verification found. */
-export interface Verification {
-  readonly bytes: number;
-  readonly damage: readonly string[];
-}
 
 export interface VerificationDeps {
   readonly contents: Contents;
@@ -46,7 +40,7 @@ export async function verifyContents({
   database,
   onSuspect,
   pace,
-}: VerificationDeps): Promise<Verification> {
+}: VerificationDeps): Promise<VerifyResult> {
   let bytes = 0;
   const files = levelFiles(database.directory, async (size) => {
     bytes += size;
@@ -72,17 +66,9 @@ export async function verifyContents({
     bytes += size;
     await pace(size);
   }
-  for (const segment of contents.segments.all) {
-    // One at a time, so that a slow verification keeps few merged files on the disk.
-    using pinned = contents.segments.pin(rangeOfWindow(segment.info));
-    if (!pinned.segments.includes(segment)) continue;
-    const found = await scrub(segment, async (size) => {
-      bytes += size;
-      await pace(size);
-    });
-    if (found !== undefined) noteUnreadable(found);
-    if (!segment.isIndexed) contents.merger.wake();
-  }
+  const ofSegments = await verifySegments(contents, pace);
+  bytes += ofSegments.bytes;
+  damage.push(...ofSegments.damage);
   if (damage.length === 0) await database.verified();
   return { bytes, damage };
 }

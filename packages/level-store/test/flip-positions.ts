@@ -5,6 +5,7 @@ import {
   aligned,
   checksumBytes,
   createCaches,
+  FolderBlobs,
   fileHeadBytes,
   recordHeadBytes,
   SegmentFile,
@@ -37,8 +38,8 @@ async function boundariesOf(path: string, bytes: Buffer): Promise<number[]> {
 
 /** Returns the start, the checksum and the end of each block of a segment. */
 async function segmentBoundaries(path: string): Promise<number[]> {
-  const info = await SegmentFile.describe(dirname(path), basename(path));
-  const file = new SegmentFile(dirname(path), info, createCaches(0, 0));
+  const info = await SegmentFile.describe(new FolderBlobs(dirname(path)), basename(path));
+  const file = new SegmentFile(new FolderBlobs(dirname(path)), info, createCaches(0, 0));
   const { groups, times } = await file.directory();
   const data = (await file.groups(groups)).flatMap((group) => group!.layout.fileBlocks);
   const blocks = [...data, ...groups, ...times.fileBlocks, ...file.trailers];

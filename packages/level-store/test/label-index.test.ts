@@ -6,6 +6,7 @@ import { blockMs, fragmentFromSamples, type Matcher, MemoryStore, seriesKey } fr
 import { allTime } from "@mon/store/internal";
 import {
   createCaches,
+  FolderBlobs,
   Group,
   SegmentFile,
   ShapeKeys,
@@ -32,8 +33,10 @@ async function keysOf(store: Pick<MemoryStore, "series">, matchers: readonly Mat
 
 async function segmentsOf(directory: string): Promise<SegmentFile[]> {
   const folder = join(directory, "segments");
-  const infos = await Promise.all((await readdir(folder)).map((name) => SegmentFile.describe(folder, name)));
-  return infos.map((info) => new SegmentFile(folder, info, createCaches(0, 0)));
+  const infos = await Promise.all(
+    (await readdir(folder)).map((name) => SegmentFile.describe(new FolderBlobs(folder), name)),
+  );
+  return infos.map((info) => new SegmentFile(new FolderBlobs(folder), info, createCaches(0, 0)));
 }
 
 /** Pods with three metrics each. Their long ids fill several groups, and several blocks of the index. */

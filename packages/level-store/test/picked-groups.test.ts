@@ -1,6 +1,14 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { createCaches, Group, Search, Segment, SegmentFile, SeriesReader } from "@mon/store-engine/internal";
+import {
+  createCaches,
+  FolderBlobs,
+  Group,
+  Search,
+  Segment,
+  SegmentFile,
+  SeriesReader,
+} from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
 import { collect, report } from "./contents.ts";
 import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
@@ -20,10 +28,10 @@ async function fleet() {
   await flushAll(store);
   await store.close();
   const folder = join(directory, "segments");
-  const info = await SegmentFile.describe(folder, (await readdir(folder))[0]!);
+  const info = await SegmentFile.describe(new FolderBlobs(folder), (await readdir(folder))[0]!);
   const caches = createCaches(1e6, 1e9);
   const add = caches.indexes.add.bind(caches.indexes);
-  const segment = new Segment(new SegmentFile(folder, info, caches));
+  const segment = new Segment(new SegmentFile(new FolderBlobs(folder), info, caches));
   await segment.file.directory();
   caches.indexes.add = (bytes, evict) => (bytes > 5_000 ? evict() : add(bytes, evict));
   const select = async (...hostIds: string[]) => {

@@ -4,6 +4,7 @@ import type { DirectoryRecord } from "@mon/store-engine/internal";
 import {
   createCaches,
   Directory,
+  FolderBlobs,
   partOf,
   Search,
   Segment,
@@ -26,8 +27,10 @@ async function segmentWith(cacheBytes: number) {
   await store.pack(Number.POSITIVE_INFINITY);
   await store.close();
   const folder = join(directory, "segments");
-  const info = await SegmentFile.describe(folder, (await readdir(folder))[0]!);
-  const segment = new Segment(new SegmentFile(folder, info, createCaches(cacheBytes, cacheBytes)));
+  const info = await SegmentFile.describe(new FolderBlobs(folder), (await readdir(folder))[0]!);
+  const segment = new Segment(
+    new SegmentFile(new FolderBlobs(folder), info, createCaches(cacheBytes, cacheBytes)),
+  );
   const hostsWith = async (value: string) => {
     const matchers = [
       { label: "__name__", type: "=", value } as const,

@@ -9,6 +9,7 @@ import {
   createCaches,
   type DirectoryRecord,
   decompressIndex,
+  FolderBlobs,
   Head,
   Segment,
   SegmentFile,
@@ -46,8 +47,8 @@ async function fixture(random: () => number) {
   const folder = join(directory, "segments");
   const [name] = (await readdir(folder)) as [string];
   const sound = await readFile(join(folder, name));
-  const info = await SegmentFile.describe(folder, name);
-  const file = new SegmentFile(folder, info, createCaches(0, 0));
+  const info = await SegmentFile.describe(new FolderBlobs(folder), name);
+  const file = new SegmentFile(new FolderBlobs(folder), info, createCaches(0, 0));
   const { groups, times } = await file.directory();
   const blocks = [
     ...times.fileBlocks,
@@ -56,7 +57,7 @@ async function fixture(random: () => number) {
 
   async function read(bytes: Uint8Array, listed = info, reduction?: Reduction) {
     await writeFile(join(folder, name), bytes);
-    const segments = [new Segment(new SegmentFile(folder, listed, createCaches(0, 0)))];
+    const segments = [new Segment(new SegmentFile(new FolderBlobs(folder), listed, createCaches(0, 0)))];
     const list = { pin: () => ({ segments, [Symbol.dispose]() {} }) } as unknown as SegmentList;
     const deps = { segments: list, head: new Head([]), losses: [], noteUnreadable() {} };
     const hosts = await collect(selectSeries(deps, { range: { startMs: 0, endMs: 2 * t0 }, reduction }));
@@ -67,7 +68,7 @@ async function fixture(random: () => number) {
 
 it("decodes an index once for concurrent reads", async () => {
   const { folder, info } = await fixture(createRandom(seed));
-  const file = new SegmentFile(folder, info, createCaches(0, 2 ** 20));
+  const file = new SegmentFile(new FolderBlobs(folder), info, createCaches(0, 2 ** 20));
   const { groups } = await file.directory();
   const [[first], [second]] = await Promise.all([file.groups(groups), file.groups(groups)]);
   expect(first).toBeDefined();

@@ -199,7 +199,9 @@ it("never writes down a last value whose report was lost (R19)", async () => {
   expect(await store.write([report("h", t0 + 100, { a: 999 })])).toMatchObject([{ status: "retry" }]);
   mendSyncs();
   // The worker handles requests in order, so the flush has ended after this one. Last values would be written next.
-  await maker.flushToSegments(new Generation(nothing), { folder: await temporaryDirectory() } as never);
+  await maker.flushToSegments(new Generation(nothing), {
+    blobs: { folder: await temporaryDirectory() },
+  } as never);
   for (let turn = 0; turn < 1_000; turn++) await setImmediate();
   await attempts.next("writes are taken again");
   await store.pack(packAll);

@@ -23,7 +23,7 @@ export const keepsChunks: Map<string, () => boolean> = new Map();
 const load = Contents.load;
 Contents.load = async (deps) => {
   const contents = await load(deps);
-  const isKeeping = keepsChunks.get(deps.database.directory);
+  const isKeeping = keepsChunks.get(deps.location);
   if (isKeeping === undefined) return contents;
   const { merger } = contents;
   const [flush, wake, pack] = [merger.flush.bind(merger), merger.wake.bind(merger), merger.pack.bind(merger)];

@@ -11,8 +11,9 @@ import type {
   ScanOptions,
   Snapshot,
 } from "@mon/store-engine/internal";
-import { equalBytes, failureOf, isCorruption, lockFailure } from "@mon/store-engine/internal";
+import { equalBytes } from "@mon/store-engine/internal";
 import { Level } from "level";
+import { failureOf, isCorruption, lockFailure } from "../failure.ts";
 import { RunMark } from "../write/run-mark.ts";
 import { examineDirectory } from "./directory-examination.ts";
 import { TableLosses } from "./table-losses.ts";
@@ -131,7 +132,11 @@ export class LevelDatabase implements Database {
    * It uses an array batch, because the binding keeps the contents of a chained batch until it is garbage collected.
    */
   async write(operations: readonly Operation[]): Promise<void> {
-    await this.#level.batch([...operations], { sync: true });
+    try {
+      await this.#level.batch([...operations], { sync: true });
+    } catch (cause) {
+      throw failureOf(cause, this.directory);
+    }
   }
 
   /** Reads the entries of the keys that exist, optionally from a snapshot. On corruption it calls `onDamage` and returns none. */

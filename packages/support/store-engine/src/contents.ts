@@ -1,6 +1,7 @@
 import type { SequentialMap } from "@mon/base/internal";
 import { type Partition, StoreError } from "@mon/store";
 import type { Catalogue, Expiry, PackResult, Piece, PieceName } from "@mon/store/internal";
+import type { Reserve, Storage } from "./backend.ts";
 import { BatchLog } from "./database/batch-log.ts";
 import type { Database } from "./database/database.ts";
 import { endOfSpace, hostKey, singleKey, space } from "./database/key.ts";
@@ -21,7 +22,7 @@ import { BufferPool, bufferBytes } from "./journal/buffer-pool.ts";
 import { HighWaterFile } from "./journal/high-water.ts";
 import { Journal } from "./journal/journal.ts";
 import { journalVersion } from "./journal/journal-file.ts";
-import { JournalFiles } from "./journal/journal-files.ts";
+import type { Journals } from "./journal/journals.ts";
 import { Merger } from "./merge/merger.ts";
 import type { LevelStoreOptions } from "./options.ts";
 import { importChunks } from "./partitions/chunk-import.ts";
@@ -46,16 +47,15 @@ import { WriteTimes } from "./write/write-times.ts";
 import { Writer } from "./write/writer.ts";
 import { hostOf, noteChange, type WriterHost } from "./write/writer-host.ts";
 
-export interface ContentsDeps {
-  readonly database: Database;
+export interface ContentsDeps extends Storage {
+  readonly location: string;
   readonly progress: DiskProgress;
   readonly options: Required<LevelStoreOptions>;
   readonly now: () => number;
   readonly maker: ChunkMaker;
   readonly retentionMs: () => number;
   readonly expiry: () => Expiry | undefined;
-  /** Why writes are refused for lack of space, and the free space below which they are. */
-  readonly reserve: { readonly refusal: string | undefined; readonly floorBytes: number } | undefined;
+  readonly reserve: Pick<Reserve, "refusal" | "floorBytes"> | undefined;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Called once, when nothing more can be written until the directory is reopened. */
   readonly onFailure: (failure: StoreError) => void;
@@ -73,7 +73,7 @@ export interface ContentsDeps {
 const unreadableMax = 100;
 
 /**
- * Connects the parts of an open directory: the journal, which receives writes; the segments that it is flushed to; the chunks
+ * Connects the parts of an open store: the journal, which receives writes; the segments that it is flushed to; the chunks
  * in LevelDB that are not converted yet; and the catalogue in memory.
  *
  * The catalogue observes a fragment when it is appended to the journal, so each is decoded at most once. The catalogue is
@@ -102,7 +102,7 @@ export class Contents {
   readonly #burst: Burst;
   readonly #deps: ContentsDeps;
   readonly #recovered: Recovered;
-  readonly #files: JournalFiles;
+  readonly #files: Journals;
   readonly #highWater: HighWaterFile;
   readonly batches: BatchLog;
   readonly #flusher: Flusher;
@@ -115,14 +115,9 @@ export class Contents {
   /** The tail of the queue that runs maintenance tasks (flushes, trims, evictions and removals) one at a time. */
   #maintenance: Promise<unknown> = Promise.resolve();
 
-  private constructor(
-    deps: ContentsDeps,
-    recovered: Recovered,
-    files: JournalFiles,
-    highWater: HighWaterFile,
-    buffers: BufferPool,
-  ) {
-    const { database, now, options, wait } = deps;
+  private constructor(deps: ContentsDeps, recovered: Recovered, buffers: BufferPool) {
+    const { database, journals: files, now, options, wait } = deps;
+    const highWater = new HighWaterFile(files.marks, recovered.highWater);
     this.#deps = deps;
     this.#recovered = recovered;
     this.#files = files;
@@ -144,7 +139,7 @@ export class Contents {
     const logDeps = {
       ...options,
       database,
-      directory: database.directory,
+      location: deps.location,
       highWater,
       now,
       onFailure,
@@ -280,13 +275,14 @@ export class Contents {
   }
 
   /**
-   * Builds the head. Writing continues in the last recovered generation, unless the journal had failed or its version is no longer
-   * written.
+   * Builds the head. Writing continues in the last recovered generation, unless the journal had failed, its file is sealed, or its
+   * version is no longer written.
    */
-  #headOf({ generations, journal }: Recovered): Head {
+  #headOf({ generations, journal, canContinue }: Recovered): Head {
     const isGivenUp = this.#deps.acknowledged !== undefined;
     const tail = generations.at(-1);
-    if (tail?.version === journalVersion && !isGivenUp) return new Head(generations, this.catalogue);
+    if (tail?.version === journalVersion && canContinue && !isGivenUp)
+      return new Head(generations, this.catalogue);
     return new Head([...generations, this.#newGeneration(journal.lastSequence + 1)], this.catalogue);
   }
 
@@ -304,15 +300,15 @@ export class Contents {
 
   /** Reads back what a database and its journal hold. Call {@link begin} next. */
   static async load(deps: ContentsDeps): Promise<Contents> {
-    const { database, options, acknowledged } = deps;
-    const files = await JournalFiles.open(database.directory);
+    const { database, journals: files, blobs, location, options, acknowledged } = deps;
     // The pool keeps enough buffers for about two generations.
     const buffers = new BufferPool(Math.ceil((2 * options.generationBytes) / bufferBytes) + 2);
-    let highWater: HighWaterFile | undefined;
     try {
       const recovered = await recover({
         database,
         files,
+        blobs,
+        location,
         buffers,
         nowMs: deps.now(),
         limits: options,
@@ -320,10 +316,8 @@ export class Contents {
         cacheBytes: options.cacheBytes,
         acknowledged,
       });
-      highWater = await HighWaterFile.open(database.directory, recovered.highWater);
-      return new Contents(deps, recovered, files, highWater, buffers);
+      return new Contents(deps, recovered, buffers);
     } catch (error) {
-      await highWater?.close();
       await files.close();
       throw error;
     }
@@ -359,7 +353,7 @@ export class Contents {
       await this.merger.begin();
       await this.deleter.finish();
     } catch (error) {
-      const failure = failureOf(error, this.database.directory);
+      const failure = failureOf(error, this.#deps.location);
       this.#deps.onFailure(failure);
       throw failure;
     }
@@ -375,7 +369,7 @@ export class Contents {
   get flushFailure(): string | undefined {
     const { failure } = this.#flusher;
     if (failure === undefined) return undefined;
-    return `the journal cannot be flushed: ${failureOf(failure, this.database.directory).message}`;
+    return `the journal cannot be flushed: ${failureOf(failure, this.#deps.location).message}`;
   }
 
   /** Keeps a message about unreadable data, unless there are many already. A segment keeps its own. */

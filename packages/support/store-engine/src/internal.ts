@@ -4,11 +4,12 @@
  * @packageDocumentation
  */
 
-export { fingerprintsOf } from "./checksums/fingerprints.ts";
-export { allChunks } from "./chunks/chunk-key.ts";
+export type { Backend, Reserve, ReserveDeps, Storage, VerifyDeps } from "./backend.ts";
+export { FolderBlobs } from "./blobs/folder-blobs.ts";
 export { chunkRecords } from "./chunks/chunk-records.ts";
 export { storedChunk } from "./chunks/stored-chunk.ts";
 export { Contents } from "./contents.ts";
+export type { LevelStoreLogger } from "./contents-keeper.ts";
 export type { Loss } from "./database/damage.ts";
 export { describeLoss } from "./database/damage.ts";
 export type { Database, Entry, KeyRange, Operation, ScanOptions, Snapshot } from "./database/database.ts";
@@ -23,45 +24,31 @@ export {
 } from "./database/key.ts";
 export { jsonOfPayload, jsonPayload, sealed, unseal } from "./database/record.ts";
 export { formatVersion } from "./database/version.ts";
-export type { DiskHealth } from "./disk-progress.ts";
-export { DiskProgress, hungAfterMs } from "./disk-progress.ts";
-export { restOfPiece } from "./expiry/piece-expiry.ts";
-export { failureOf, isCorruption, lockFailure } from "./failure.ts";
+export { EngineStore } from "./engine-store.ts";
+export { codeOfSystemError, diskFailure } from "./failure.ts";
 export type { ClosedGeneration } from "./head/closed-generation.ts";
 export { closedOf, hostsOfGeneration } from "./head/closed-generation.ts";
 export type { GenerationOrigin } from "./head/generation.ts";
 export { Generation } from "./head/generation.ts";
 export { GenerationIndex } from "./head/generation-index.ts";
 export { Head } from "./head/head.ts";
-export { isHostId } from "./host-blocks.ts";
 export { StoredHosts } from "./hosts/stored-hosts.ts";
 export { fileHeadBytes } from "./journal/journal-file.ts";
 export { aligned, recordHeadBytes } from "./journal/journal-record.ts";
+export type { JournalFile, Journals, MarkFile } from "./journal/journals.ts";
 export { freeOwn } from "./memory.ts";
 export { backlogOf, levelMax, nextMerge } from "./merge/merge-plan.ts";
 export { Merger } from "./merge/merger.ts";
 export type { LevelStoreOptions } from "./options.ts";
 export { resolveOptions } from "./options.ts";
-export { exportChunks } from "./partitions/chunk-export.ts";
-export { damagedParts, listLosses, lostRanges, partWithLoss } from "./partitions/damaged-parts.ts";
-export type { ExportDeps } from "./partitions/partition-export.ts";
-export { exportPartition, exportPieces, storedChecksum } from "./partitions/partition-export.ts";
-export { listPartitions } from "./partitions/partition-list.ts";
 export { FoundExtents } from "./query/found-extents.ts";
-export { literalsOf, PartFilter } from "./query/part-filter.ts";
+export { PartFilter } from "./query/part-filter.ts";
 export { Search } from "./query/search.ts";
 export { selectSeries } from "./query/select.ts";
 export { SeriesReader } from "./query/series-reader.ts";
 export { Reads } from "./reads.ts";
-export { latestWithRetired } from "./retirement/retired-reads.ts";
 export type { DirectoryRecord, Span } from "./segments/format.ts";
-export {
-  checksumBytes,
-  checksumOf,
-  compressIndex,
-  decompressIndex,
-  rangeOfWindow,
-} from "./segments/format.ts";
+export { checksumBytes, checksumOf, compressIndex, decompressIndex } from "./segments/format.ts";
 export { PageDecoder } from "./segments/page-decoder.ts";
 export { scrub } from "./segments/scrub.ts";
 export { createCaches, SegmentFile } from "./segments/segment-file.ts";
@@ -73,4 +60,6 @@ export { ShapeNumbers } from "./segments/shape-numbers.ts";
 export { TargetTable } from "./segments/target-table.ts";
 export { SnapshotReader } from "./snapshot/snapshot-reader.ts";
 export type { SnapshotData } from "./snapshot/take-snapshot.ts";
+export type { LevelStoreStats } from "./stats.ts";
 export { ChunkMaker } from "./threads/chunk-maker.ts";
+export { verifySegments } from "./verify-segments.ts";

@@ -9,6 +9,7 @@ import {
   type StoreLimits,
   slotsOf,
 } from "@mon/store/internal";
+import type { Blobs } from "./blobs/blobs.ts";
 import { allChunks } from "./chunks/chunk-key.ts";
 import { scanChunks } from "./chunks/stored-chunk.ts";
 import type { BatchPosition } from "./database/batch-log.ts";
@@ -26,8 +27,8 @@ import { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { BufferPool } from "./journal/buffer-pool.ts";
 import { type HighWater, readHighWater } from "./journal/high-water.ts";
 import type { JournalPosition } from "./journal/journal.ts";
-import type { JournalFiles } from "./journal/journal-files.ts";
 import { type JournalScan, scanJournal } from "./journal/journal-scan.ts";
+import type { Journals } from "./journal/journals.ts";
 import { noInstants, widen } from "./journal/sequence-record.ts";
 import { scanSequences } from "./journal/sequence-scan.ts";
 import { HostSegments } from "./query/host-segments.ts";
@@ -50,6 +51,8 @@ export interface Recovered {
   readonly flushedSequence: number;
   /** The unflushed generations of the journal, in order of sequence. */
   readonly generations: readonly Generation[];
+  /** Whether records can be added to the last of them. */
+  readonly canContinue: boolean;
   /** The wall-clock time of the last record in those generations; 0 if there is none. */
   readonly lastWriteMs: number;
   readonly segments: SegmentList;
@@ -69,7 +72,9 @@ export interface Recovered {
 
 export interface RecoveryDeps {
   readonly database: Database;
-  readonly files: JournalFiles;
+  readonly files: Journals;
+  readonly blobs: Blobs;
+  readonly location: string;
   readonly buffers: BufferPool;
   readonly nowMs: number;
   readonly limits: StoreLimits;
@@ -119,7 +124,7 @@ class Recovery {
     const position = await this.#position();
     const lostBatches = await this.#losses(space.damage);
     const lostRecords = await this.#losses(space.journalDamage);
-    const highWater = await readHighWater(this.#database.directory);
+    const highWater = await readHighWater(files.marks);
     const sequences = await scanSequences(this.#database, {
       baseline: position.baseline,
       onRecord: lostBatches,
@@ -132,12 +137,7 @@ class Recovery {
       highWater: highWater.journal,
       acknowledged,
     });
-    const segments = await SegmentList.load(
-      this.#database,
-      this.#deps.cacheBytes,
-      nowMs,
-      this.#noteUnreadable,
-    );
+    const segments = await SegmentList.load(this.#deps, this.#deps.cacheBytes, nowMs, this.#noteUnreadable);
     let deletes: DeleteRecord = {};
     for await (const [, payload] of this.#records(space.deletes, "deletes")) deletes = jsonOfPayload(payload);
     let trimmedMs = allTime.startMs;
@@ -165,6 +165,7 @@ class Recovery {
       highWater,
       flushedSequence: position.settled,
       generations,
+      canContinue: journal.files.at(-1)?.file.canContinue ?? false,
       lastWriteMs: journal.lastWriteMs,
       segments,
       deletes,
@@ -201,7 +202,7 @@ class Recovery {
 
   async #version(): Promise<{ version: Version; isNew: boolean }> {
     const value = await this.#get(versionKey);
-    const version = value === undefined ? undefined : decodeVersion(value, this.#database.directory);
+    const version = value === undefined ? undefined : decodeVersion(value, this.#deps.location);
     if (version !== undefined) return { version, isNew: false };
     const all = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
     if ((await this.#database.firstKey(all)) !== undefined) {

@@ -14,7 +14,7 @@ const generation = {
   hostIds: "",
   lasts: new Int32Array(),
 };
-const request = { kind: "flush", generation, output: { folder: tmpdir() } as never } as const;
+const request = { kind: "flush", generation, output: { blobs: { folder: tmpdir() } } as never } as const;
 
 let workers: Worker[];
 let thread: SegmentThread;

@@ -18,6 +18,7 @@ export interface BatchPosition {
 
 export interface BatchLogDeps {
   readonly database: Database;
+  readonly location: string;
   readonly highWater: HighWaterFile;
   readonly now: () => number;
   /** Called once, for the first batch that failed; nothing is written after it. */
@@ -105,7 +106,7 @@ export class BatchLog {
       try {
         await batch.commit(wallMs, this.#baseline, recent);
       } catch (cause) {
-        this.#fail(batch, failureOf(cause, this.#deps.database.directory));
+        this.#fail(batch, failureOf(cause, this.#deps.location));
         return;
       }
       this.#committedBytes += batch.bytes;

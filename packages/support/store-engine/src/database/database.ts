@@ -9,7 +9,7 @@ export interface KeyRange {
   readonly lt: Uint8Array;
 }
 
-/** The records as they were at one time. */
+/** The records as they were at one time. Only chunks are read through a snapshot. */
 export interface Snapshot extends AsyncDisposable {
   close(): Promise<void>;
 }
@@ -43,7 +43,6 @@ export interface StorageLosses {
 
 /** The records of a store: binary keys in order, with their values. Errors are `StoreError`s. */
 export interface Database {
-  readonly directory: string;
   readonly tableLosses: StorageLosses;
   /** What opening repaired, as text. */
   readonly unreadable: readonly string[];

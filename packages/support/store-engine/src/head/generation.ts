@@ -1,6 +1,6 @@
 import type { Layout } from "@mon/store/internal";
 import type { RecordBuffer } from "../journal/buffer-pool.ts";
-import type { JournalFile } from "../journal/journal-file.ts";
+import type { JournalFile } from "../journal/journals.ts";
 import { definedBytesAt, definedSeriesAt } from "../journal/referenced-samples.ts";
 import { columnsAt } from "../journal/written-columns.ts";
 import {

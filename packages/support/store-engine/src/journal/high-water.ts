@@ -1,9 +1,7 @@
-import { constants } from "node:fs";
-import { type FileHandle, open, readFile } from "node:fs/promises";
-import { join } from "node:path";
 import type { Neighbour } from "../database/damage.ts";
 import { getInteger, putInteger, viewOf } from "../database/key.ts";
 import { sealed, unseal } from "../database/record.ts";
+import type { MarkFile } from "./journals.ts";
 
 /** A commit that is known to be durable. */
 export interface Mark extends Neighbour {
@@ -16,8 +14,7 @@ export interface HighWater {
   readonly journal?: Mark;
 }
 
-const fileName = "HIGHWATER";
-const key = new TextEncoder().encode(fileName);
+const key = new TextEncoder().encode("HIGHWATER");
 
 /** Bytes of a mark. */
 const markBytes = 32;
@@ -45,25 +42,20 @@ function markAt(view: DataView, at: number): Mark | undefined {
   };
 }
 
-/** Reads the high-water marks of a directory. A missing or damaged file gives none. */
-export async function readHighWater(directory: string): Promise<HighWater & { readonly isDamaged: boolean }> {
-  try {
-    const value = await readFile(join(directory, fileName));
-    const payload = unseal(key, value);
-    // The file is empty until the first mark is written.
-    if (payload === undefined) return { isDamaged: value.length > 0 };
-    const view = viewOf(payload);
-    const level = markAt(view, 0);
-    const journal = markAt(view, markBytes);
-    return {
-      isDamaged: false,
-      ...(level === undefined ? {} : { level }),
-      ...(journal === undefined ? {} : { journal }),
-    };
-  } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return { isDamaged: false };
-    throw error;
-  }
+/** Reads the high-water marks. A damaged file gives none. */
+export async function readHighWater(file: MarkFile): Promise<HighWater & { readonly isDamaged: boolean }> {
+  const value = await file.read();
+  const payload = unseal(key, value);
+  // The file is empty until the first mark is written.
+  if (payload === undefined) return { isDamaged: value.length > 0 };
+  const view = viewOf(payload);
+  const level = markAt(view, 0);
+  const journal = markAt(view, markBytes);
+  return {
+    isDamaged: false,
+    ...(level === undefined ? {} : { level }),
+    ...(journal === undefined ? {} : { journal }),
+  };
 }
 
 /**
@@ -79,21 +71,16 @@ const noteDelayMs = 1_000;
  * Marks are not synced, except by {@link sync}: a crash of the process does not lose them, a power cut may.
  */
 export class HighWaterFile {
-  readonly #file: FileHandle;
+  readonly #file: MarkFile;
   #marks: HighWater;
   #isPending = false;
   #timer: NodeJS.Timeout | undefined;
   #writing: Promise<void> = Promise.resolve();
 
-  private constructor(file: FileHandle, marks: HighWater) {
+  /** @param marks - what is known to be durable already */
+  constructor(file: MarkFile, marks: HighWater) {
     this.#file = file;
     this.#marks = marks;
-  }
-
-  /** @param marks - what is known to be durable already */
-  static async open(directory: string, marks: HighWater): Promise<HighWaterFile> {
-    const file = await open(join(directory, fileName), constants.O_RDWR | constants.O_CREAT);
-    return new HighWaterFile(file, marks);
   }
 
   /** Records a commit. The newest mark is written within {@link noteDelayMs}. */
@@ -116,8 +103,7 @@ export class HighWaterFile {
       .then(async () => {
         if (!this.#isPending) return;
         this.#isPending = false;
-        const bytes = encode(this.#marks);
-        await this.#file.write(bytes, 0, bytes.length, 0);
+        await this.#file.write(encode(this.#marks));
       });
     return this.#writing;
   }
@@ -134,9 +120,8 @@ export class HighWaterFile {
     await this.sync();
   }
 
-  /** Writes the last mark, even after a failure, and closes the file. */
+  /** Writes the last mark, even after a failure. */
   async close(): Promise<void> {
     await this.#write().catch(() => {});
-    await this.#file.close();
   }
 }

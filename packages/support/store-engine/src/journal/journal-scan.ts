@@ -1,11 +1,10 @@
-import { readFile } from "node:fs/promises";
 import { type Gap, type Loss, type Neighbour, unrecordedLosses } from "../database/damage.ts";
 import { viewOf } from "../database/key.ts";
 import type { Mark } from "./high-water.ts";
 import type { JournalPosition } from "./journal.ts";
-import { type FileHead, fileHeadBytes, fileHeadOf, type JournalFile, seedOf } from "./journal-file.ts";
-import type { JournalFiles } from "./journal-files.ts";
+import { type FileHead, fileHeadBytes, fileHeadOf, seedOf } from "./journal-file.ts";
 import { aligned, alignment, type RecordHead, recordHeadAt, recordHeadBytes } from "./journal-record.ts";
+import type { JournalFile, Journals } from "./journals.ts";
 import { type InstantRange, noInstants, RecentInstants } from "./sequence-record.ts";
 
 /** A record that was found in a file. */
@@ -60,10 +59,10 @@ interface ReadFile {
  *
  * @throws {StoreError} STORE_VERSION_UNKNOWN
  */
-export async function scanJournal(files: JournalFiles, known: JournalKnowledge): Promise<JournalScan> {
+export async function scanJournal(files: Journals, known: JournalKnowledge): Promise<JournalScan> {
   const read: ReadFile[] = [];
   for (const file of files.all) {
-    const bytes = await readFile(file.path);
+    const bytes = await file.read();
     const head = fileHeadOf(bytes, file.path);
     if (head === undefined) files.release(file);
     else read.push({ file, head, bytes });

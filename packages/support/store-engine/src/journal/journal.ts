@@ -33,7 +33,7 @@ export interface JournalPosition {
 }
 
 export interface JournalDeps {
-  readonly directory: string;
+  readonly location: string;
   readonly highWater: HighWaterFile;
   readonly now: () => number;
   /** Called once, for the first record that failed; nothing is written after it. */
@@ -280,7 +280,7 @@ export class Journal {
       try {
         await this.#deps.progress.track(this.#commit(commit, wallMs, recent));
       } catch (cause) {
-        this.#fail(failureOf(cause, this.#deps.directory));
+        this.#fail(failureOf(cause, this.#deps.location));
         return;
       }
       this.#queue.shift();

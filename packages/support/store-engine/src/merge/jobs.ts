@@ -1,8 +1,9 @@
 /** The jobs that write segments. They run in a worker thread. */
 
-import { syncDirectory } from "@mon/base/node";
 import { type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
 import { mergeColumns } from "@mon/store/internal";
+import type { WorkerBlobs } from "../blobs/blobs.ts";
+import { blobsAt } from "../blobs/blobs-at.ts";
 import { type JoinedRecords, recordsOf } from "../chunks/joined-records.ts";
 import { storedChunk } from "../chunks/stored-chunk.ts";
 import { type ClosedGeneration, hostsOfGeneration } from "../head/closed-generation.ts";
@@ -39,16 +40,21 @@ export interface JobResult {
 }
 
 export async function runJob(job: SegmentJob): Promise<JobResult> {
+  const blobs = blobsAt(job.output.blobs);
   const result =
-    job.kind === "merge" ? await mergeSegments(job) : job.kind === "flush" ? flush(job) : convert(job);
-  await syncDirectory(job.output.folder);
+    job.kind === "merge"
+      ? await mergeSegments(blobs, job)
+      : job.kind === "flush"
+        ? flush(blobs, job)
+        : convert(blobs, job);
+  await blobs.sync();
   return result;
 }
 
 const always = { startMs: Number.NEGATIVE_INFINITY, endMs: Number.POSITIVE_INFINITY };
 
-function flush({ output, generation }: FlushJob): JobResult {
-  const builder = new SegmentBuilder(output);
+function flush(blobs: WorkerBlobs, { output, generation }: FlushJob): JobResult {
+  const builder = new SegmentBuilder(blobs, output);
   for (const host of hostsOfGeneration(generation, builder)) {
     // Each partition keeps the kinds of its own samples.
     for (const range of host.hasMixedKinds ? host.blocks(always) : [always]) {
@@ -68,8 +74,8 @@ function flush({ output, generation }: FlushJob): JobResult {
   return { segments: builder.write(), damaged: [] };
 }
 
-function convert({ output, records }: ConvertJob): JobResult {
-  const builder = new SegmentBuilder(output);
+function convert(blobs: WorkerBlobs, { output, records }: ConvertJob): JobResult {
+  const builder = new SegmentBuilder(blobs, output);
   const damaged: JobResult["damaged"][number][] = [];
   let partition: Partition | undefined;
   const parts = new Map<string, SeriesColumn[]>();

@@ -1,5 +1,6 @@
 import { type Deletion, StoreError } from "@mon/store";
 import { ByteWriter, Expiry, type ExpiryData, writeColumn } from "@mon/store/internal";
+import type { BlobReader, WorkerBlobs } from "../blobs/blobs.ts";
 import { checksumBytes, type SegmentInfo, segmentDamage } from "../segments/format.ts";
 import {
   type BlockTimes,
@@ -46,11 +47,11 @@ interface MergeResult {
 }
 
 /** Holds one group of each input in memory. A page whose block no other input has is copied without being decoded. */
-export async function mergeSegments(job: MergeJob): Promise<MergeResult> {
+export async function mergeSegments(blobs: WorkerBlobs, job: MergeJob): Promise<MergeResult> {
   const expiry = job.expiry && Expiry.from(job.expiry);
-  const inputs = job.inputs.map((input) => new Input(job, input, expiry));
+  const inputs = job.inputs.map((input) => new Input(blobs, job, input, expiry));
   try {
-    return { segments: await merge(job, inputs), damaged: [] };
+    return { segments: await merge(blobs, job, inputs), damaged: [] };
   } catch (error) {
     if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
     const index = job.inputs.findIndex(({ info }) => error.message.includes(info.name));
@@ -59,6 +60,7 @@ export async function mergeSegments(job: MergeJob): Promise<MergeResult> {
 }
 
 async function merge(
+  blobs: WorkerBlobs,
   { output, level, cancelled }: MergeJob,
   inputs: readonly Input[],
 ): Promise<SegmentInfo[]> {
@@ -70,7 +72,7 @@ async function merge(
   for (const input of inputs) input.renumber(ranks);
   const { startHour, hours } = inputs[0]!.info;
   const name = segmentName(output.job, startHour);
-  using writer = new SegmentWriter({ ...output, name, startHour, hours, level, targetKeys });
+  using writer = new SegmentWriter(blobs, { ...output, name, startHour, hours, level, targetKeys });
   const folder = new PageFolder();
   for (;;) {
     let shape: SeriesPart | undefined;
@@ -125,12 +127,13 @@ class Input {
   #extent = 0;
 
   constructor(
-    { output, skipsDamage = false }: MergeJob,
+    blobs: BlobReader,
+    { skipsDamage = false }: MergeJob,
     { info, hidden, deletions = [] }: MergeInput,
     expiry: Expiry | undefined,
   ) {
     this.info = info;
-    this.#file = new SegmentFile(output.folder, info, createCaches(0, 0));
+    this.#file = new SegmentFile(blobs, info, createCaches(0, 0));
     this.#hidden = hidden;
     this.#tombstones = deletions.map((deletion) => new Tombstone(deletion));
     this.#expiry = expiry;

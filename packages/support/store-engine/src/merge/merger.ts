@@ -1,4 +1,3 @@
-import { statfs } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { blockMs, type Partition, StoreError, type TimeRange } from "@mon/store";
 import type { Expiry, PackResult } from "@mon/store/internal";
@@ -114,7 +113,7 @@ export class Merger {
 
   /** Checks whether LevelDB has chunks, and starts to convert them. */
   async begin(): Promise<void> {
-    await this.#deps.segments.prepareFolder();
+    await this.#deps.segments.prepareBlobs();
     let isDamaged = false;
     const [first] = await this.#readChunks(allChunks, 1, () => (isDamaged = true));
     if (first === undefined) this.hasChunks = false;
@@ -540,10 +539,10 @@ export class Merger {
   }
 
   async #hasRoom(bytes: number, work: string, leftBytes = this.#deps.reserveBytes()): Promise<boolean> {
-    const { bavail, bsize } = await statfs(this.#deps.segments.folder);
+    const freeBytes = await this.#deps.segments.blobs.freeBytes();
     const needed = bytes + leftBytes;
-    if (bavail * bsize >= needed) return true;
-    this.pause = `${work} is paused: it needs ${needed} bytes of free disk space, and ${bavail * bsize} are free`;
+    if (freeBytes >= needed) return true;
+    this.pause = `${work} is paused: it needs ${needed} bytes of free disk space, and ${freeBytes} are free`;
     return false;
   }
 
@@ -552,7 +551,7 @@ export class Merger {
     const { segments, retentionMs, unindexedShapesMax } = this.#deps;
     const hoursMax = retentionMs() / 10 / blockMs;
     const hours = windowHours.find((length) => length <= hoursMax) ?? 1;
-    return { folder: segments.folder, job: segments.nextJob(), windowHours: hours, unindexedShapesMax };
+    return { blobs: segments.blobs.address, job: segments.nextJob(), windowHours: hours, unindexedShapesMax };
   }
 }
 

@@ -1,4 +1,5 @@
 import { blockMs, type Kind } from "@mon/store";
+import type { BlobAddress, WorkerBlobs } from "../blobs/blobs.ts";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { HostBlocks } from "../host-blocks.ts";
 import { type SegmentInfo, windowOf } from "./format.ts";
@@ -12,9 +13,9 @@ import { TargetTable } from "./target-table.ts";
 
 /** Where new segments go. */
 export interface SegmentOutput {
-  readonly folder: string;
-  /** A number that no other job has. It starts the names of the files. */
-  readonly job: number;
+  readonly blobs: BlobAddress;
+  /** Digits that no other job has. They start the names of the files. */
+  readonly job: string;
   readonly windowHours: number;
   /** A segment gets a label index if it has more shapes than this. By default, the option's default applies. */
   readonly unindexedShapesMax?: number | undefined;
@@ -29,8 +30,8 @@ interface Cut {
   readonly table: PageTable;
 }
 
-export function segmentName(job: number, startHour: number): string {
-  return `${String(job).padStart(8, "0")}_${startHour}.seg`;
+export function segmentName(job: string, startHour: number): string {
+  return `${job}_${startHour}.seg`;
 }
 
 /**
@@ -40,6 +41,7 @@ export function segmentName(job: number, startHour: number): string {
 export class SegmentBuilder {
   readonly shapes: ShapeNumbers = new ShapeNumbers();
   readonly targets: TargetTable = new TargetTable();
+  readonly #blobs: WorkerBlobs;
   readonly #output: SegmentOutput;
   /** The pages of each window, keyed by the window's first hour. */
   readonly #tables = new Map<number, PageTable>();
@@ -47,7 +49,8 @@ export class SegmentBuilder {
     | { readonly hostId: string; readonly timestampsMs: Float64Array; readonly cuts: readonly Cut[] }
     | undefined;
 
-  constructor(output: SegmentOutput) {
+  constructor(blobs: WorkerBlobs, output: SegmentOutput) {
+    this.#blobs = blobs;
     this.#output = output;
   }
 
@@ -117,9 +120,8 @@ export class SegmentBuilder {
     const used = byRank.filter((target) => target >= 0);
     const indexes = new Int32Array(targetRanks.length);
     for (const [index, target] of used.entries()) indexes[target] = index;
-    const { folder, job, windowHours: hours, unindexedShapesMax } = this.#output;
-    using writer = new SegmentWriter({
-      folder,
+    const { job, windowHours: hours, unindexedShapesMax } = this.#output;
+    using writer = new SegmentWriter(this.#blobs, {
       name: segmentName(job, startHour),
       startHour,
       hours,

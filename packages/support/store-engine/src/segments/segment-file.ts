@@ -1,7 +1,6 @@
-import { open } from "node:fs/promises";
-import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { StoreError } from "@mon/store";
+import type { BlobReader, Blobs, ReadableFile } from "../blobs/blobs.ts";
 import { SegmentChecksums } from "../checksums/segment-checksums.ts";
 import { viewOf } from "../database/key.ts";
 import { freeOwn } from "../memory.ts";
@@ -19,7 +18,6 @@ import {
 } from "./format.ts";
 import { KeyParser } from "./key-parser.ts";
 import { LabelBlock } from "./label-index.ts";
-import { openFile, type ReadableFile } from "./open-file.ts";
 import { type Encoded, memoryOf } from "./page.ts";
 import {
   Directory,
@@ -82,7 +80,7 @@ const noShapes = new ShapeList(new KeyParser(), new Uint32Array(0), new Uint32Ar
 /** Reads a segment. The file is open only during a read, so the number of segments is not limited by descriptors. */
 export class SegmentFile {
   readonly info: SegmentInfo;
-  readonly #path: string;
+  readonly #blobs: BlobReader;
   readonly #caches: SegmentCaches;
   readonly #fileBlocks = new Map<number, Encoded>();
   readonly #groups = new Map<number, Group>();
@@ -103,23 +101,24 @@ export class SegmentFile {
   /** The time of the first call of {@link evictIfIdle} since the last read. */
   #idleSinceMs: number | undefined;
 
-  constructor(folder: string, info: SegmentInfo, caches: SegmentCaches) {
+  constructor(blobs: BlobReader, info: SegmentInfo, caches: SegmentCaches) {
     this.info = info;
-    this.#path = join(folder, info.name);
+    this.#blobs = blobs;
     this.#caches = caches;
   }
 
   /** Describes a file that the list of segments lacks, from its footer. @throws {StoreError} STORE_CORRUPT */
-  static async describe(folder: string, name: string): Promise<SegmentInfo> {
-    await using file = await open(join(folder, name), "r");
-    const { size: bytes } = await file.stat();
+  static async describe(blobs: Blobs, name: string): Promise<SegmentInfo> {
+    const { bytes } = await blobs.stat(name);
+    await using file = await blobs.open(name);
+    if (file === undefined) throw unreadableFile(name);
     const footer = await readAt(file, Math.max(0, bytes - footerBytes), footerBytes);
     const trailerBytes =
       footer.length < footerBytes ? bytes : viewOf(footer).getUint32(0, true) + footerBytes;
     if (2 * trailerBytes > bytes) throw segmentDamage(name, "the file has no footer");
     const sizes = { name, bytes, trailerBytes, startHour: 0, hours: 0, level: 0, partitions: 0 };
     const { startHour, hours, level, hosts, targets } = await new SegmentFile(
-      folder,
+      blobs,
       sizes,
       createCaches(0, 0),
     ).directory();
@@ -379,10 +378,7 @@ export class SegmentFile {
     onRead: (fileBlocks: FileBlocks, buffer: ArrayBuffer) => void,
   ): Promise<void> {
     if (spans.length === 0) return;
-    await using file = await openFile(this.#path).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-      return undefined;
-    });
+    await using file = await this.#blobs.open(this.info.name);
     // All spans of a missing file count as damaged.
     if (file === undefined) return;
     const reads = coalesced(spans.filter((span) => isWithin(span, this.info.bytes)));

@@ -1,10 +1,8 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, readdir, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
-import { syncDirectory } from "@mon/base/node";
 import { blockMs, type Deletion, type Partition, StoreError, type TimeRange } from "@mon/store";
 import type { Expiry } from "@mon/store/internal";
 import { describeRange } from "@mon/store/internal";
+import type { Blobs } from "../blobs/blobs.ts";
 import type { Batch } from "../database/batch.ts";
 import type { Database } from "../database/database.ts";
 import { endOfSpace, hostKey, singleKey, space } from "../database/key.ts";
@@ -111,11 +109,11 @@ type RemovalRecord = readonly [segment: string, hostId: string, hours: number];
 
 const fileName = /^(\d+)_-?\d+\.seg$/;
 
-/** The live segments of a directory. LevelDB records which they are, and what of them is hidden. */
+/** The live segments of a store. The database records which they are, and what of them is hidden. */
 export class SegmentList {
   /** Distinguishes this list from those of earlier openings, whose files may have had the same names. */
   readonly id: string = randomUUID();
-  readonly folder: string;
+  readonly blobs: Blobs;
   readonly cacheBytes: number;
   /** Returns the current expiry, which applies to all segments. */
   expiry: () => Expiry | undefined = () => undefined;
@@ -124,25 +122,25 @@ export class SegmentList {
   #segments: readonly Segment[] = [];
   /** Segments that have left the list, and still have readers. */
   readonly #retired = new Set<Segment>();
-  /** Files that were in the folder at opening, and not in the list. */
+  /** Files that existed at opening, and not in the list. */
   #unlisted: string[] = [];
   #lastJob = 0;
   /** The segments whose records had no `lastWriteMs`, because an earlier release wrote them. */
   readonly undated: Segment[] = [];
 
-  private constructor(directory: string, cacheBytes: number) {
-    this.folder = join(directory, "segments");
+  private constructor(blobs: Blobs, cacheBytes: number) {
+    this.blobs = blobs;
     this.cacheBytes = cacheBytes;
     this.#caches = createCaches(cacheBytes / 2, cacheBytes);
   }
 
   static async load(
-    database: Database,
+    { database, blobs }: { readonly database: Database; readonly blobs: Blobs },
     cacheBytes: number,
     nowMs: number,
     onDamage: (reason: string) => void,
   ): Promise<SegmentList> {
-    const list = new SegmentList(database.directory, cacheBytes);
+    const list = new SegmentList(blobs, cacheBytes);
     const byName = new Map<string, Segment>();
     for await (const record of records<SegmentRecord>(database, space.segment, onDamage)) {
       const { trimmedMs, deletions = [], expired, ...info } = record;
@@ -156,10 +154,7 @@ export class SegmentList {
     for await (const [name, hostId, hours] of records<RemovalRecord>(database, space.removal, onDamage))
       byName.get(name)?.remove(hostId, hours);
     list.#segments = [...byName.values()];
-    const files = await readdir(list.folder).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-      return [];
-    });
+    const files = await blobs.list();
     list.#unlisted = files.filter((name) => fileName.test(name) && !byName.has(name));
     const present = new Set(files);
     for (const segment of byName.values()) {
@@ -177,20 +172,20 @@ export class SegmentList {
 
   /** Returns when a file was last modified, or undefined if it is missing. */
   #modifiedMs(name: string): Promise<number | undefined> {
-    return stat(join(this.folder, name)).then(
-      ({ mtimeMs }) => Math.ceil(mtimeMs),
+    return this.blobs.stat(name).then(
+      ({ modifiedMs }) => modifiedMs,
       () => undefined,
     );
   }
 
-  /** Returns a number for the names of new files. */
-  nextJob(): number {
-    return ++this.#lastJob;
+  /** Returns the digits that begin the names of new files. */
+  nextJob(): string {
+    return this.blobs.jobName(++this.#lastJob);
   }
 
   /** Makes a segment that is not in the list yet. */
   create(info: SegmentInfo, lastWriteMs: number): Segment {
-    return new Segment(new SegmentFile(this.folder, { ...info, lastWriteMs }, this.#caches), () =>
+    return new Segment(new SegmentFile(this.blobs, { ...info, lastWriteMs }, this.#caches), () =>
       this.expiry(),
     );
   }
@@ -199,7 +194,7 @@ export class SegmentList {
   async adoptUnlisted(nowMs: number): Promise<void> {
     for (const name of this.#unlisted.splice(0)) {
       try {
-        this.replace([], [this.create(await SegmentFile.describe(this.folder, name), nowMs)]);
+        this.replace([], [this.create(await SegmentFile.describe(this.blobs, name), nowMs)]);
       } catch (error) {
         // A crash has interrupted the writing of that file.
         if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
@@ -207,11 +202,10 @@ export class SegmentList {
     }
   }
 
-  /** Makes the folder, and deletes the files of jobs that a crash interrupted. */
-  async prepareFolder(): Promise<void> {
-    if ((await mkdir(this.folder, { recursive: true })) !== undefined)
-      await syncDirectory(join(this.folder, ".."));
-    for (const name of this.#unlisted.splice(0)) await rm(join(this.folder, name), { force: true });
+  /** Prepares for new files, and deletes those of jobs that a crash interrupted. */
+  async prepareBlobs(): Promise<void> {
+    await this.blobs.prepare();
+    for (const name of this.#unlisted.splice(0)) await this.blobs.remove(name);
   }
 
   /** Pins the segments that may have samples in a range, or all. */
@@ -242,7 +236,7 @@ export class SegmentList {
       this.#retired.delete(segment);
       segment.file.evict();
       // A file that cannot be deleted now is not in the list, so the next open deletes it.
-      rm(join(this.folder, segment.info.name), { force: true }).catch(() => {});
+      this.blobs.remove(segment.info.name).catch(() => {});
     }
   }
 }

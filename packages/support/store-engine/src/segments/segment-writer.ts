@@ -1,8 +1,7 @@
-import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from "node:fs";
-import { join } from "node:path";
 import { blockMs } from "@mon/store";
 import type { Hash64 } from "@mon/store/internal";
 import { ByteWriter, isHistogramPart } from "@mon/store/internal";
+import type { NewBlob, WorkerBlobs } from "../blobs/blobs.ts";
 import { PageHasher } from "../checksums/page-hasher.ts";
 import { hashOfPart, SampleSum } from "../checksums/sample-sum.ts";
 import { formatChecksums } from "../checksums/segment-checksums.ts";
@@ -41,7 +40,6 @@ const writeBytesMin = 256 * 1024;
 
 /** What to write. */
 export interface NewSegment extends Window {
-  readonly folder: string;
   readonly name: string;
   readonly level: number;
   /** As in `SegmentOutput`. */
@@ -53,7 +51,7 @@ export interface NewSegment extends Window {
 /** Writes a segment file from front to back. Series must be added in ascending order of shape key and target. */
 export class SegmentWriter implements Disposable {
   readonly #segment: NewSegment;
-  readonly #fd: number;
+  readonly #blob: NewBlob;
   /** The bytes from position `#writtenBytes` on. */
   readonly #out = new ByteWriter();
   #writtenBytes = 0;
@@ -65,13 +63,12 @@ export class SegmentWriter implements Disposable {
   readonly #hasher = new PageHasher();
   #shapeHash: Hash64 = { low: 0, high: 0 };
   #group = newGroup(0);
-  #isFinished = false;
 
-  constructor(segment: NewSegment) {
+  constructor(blobs: WorkerBlobs, segment: NewSegment) {
     this.#segment = segment;
     this.#summaries = new SummaryWriter(segment.startHour * blockMs);
     this.#hosts = new WrittenHosts(segment.targetKeys, segment.hours);
-    this.#fd = openSync(join(segment.folder, segment.name), "wx");
+    this.#blob = blobs.create(segment.name);
   }
 
   /** @param pages - at least one, ascending by block, and one for each block at most */
@@ -112,7 +109,7 @@ export class SegmentWriter implements Disposable {
     }
   }
 
-  /** Writes the rest and syncs the file. The caller syncs the folder. @returns undefined when no series was added */
+  /** Writes the rest. The caller syncs the blobs. @returns undefined when no series was added */
   finish(): SegmentInfo | undefined {
     this.#endGroup();
     if (this.#groups.length === 0) return undefined;
@@ -151,8 +148,7 @@ export class SegmentWriter implements Disposable {
       this.#endFileBlock();
     }
     this.#write();
-    fdatasyncSync(this.#fd);
-    this.#isFinished = true;
+    this.#blob.finish();
     const bytes = this.#position;
     const { partitions } = this.#hosts;
     const summary = summaryOf(
@@ -175,8 +171,7 @@ export class SegmentWriter implements Disposable {
 
   /** Closes the file, and removes it unless it was finished. */
   [Symbol.dispose](): void {
-    closeSync(this.#fd);
-    if (!this.#isFinished) rmSync(join(this.#segment.folder, this.#segment.name), { force: true });
+    this.#blob[Symbol.dispose]();
   }
 
   get #position(): number {
@@ -256,7 +251,7 @@ export class SegmentWriter implements Disposable {
 
   #write(): void {
     const out = this.#out;
-    for (let at = 0; at < out.length; ) at += writeSync(this.#fd, out.bytes, at, out.length - at);
+    this.#blob.write(out.bytes.subarray(0, out.length));
     this.#writtenBytes += out.length;
     out.clear();
   }

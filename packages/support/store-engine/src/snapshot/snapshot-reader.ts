@@ -1,5 +1,6 @@
 import type { HostRuns, SampleSelector } from "@mon/store";
 import { Expiry, type Querier } from "@mon/store/internal";
+import { blobsAt } from "../blobs/blobs-at.ts";
 import { failureOf } from "../failure.ts";
 import type { ShardedSelector } from "../query/part-filter.ts";
 import { listSeries, type SelectDeps, selectTogether } from "../query/select.ts";
@@ -29,7 +30,7 @@ export class SnapshotReader {
   #sweep: NodeJS.Timeout | undefined;
 
   /**
-   * @param data - the `data` of a snapshot of a `LevelStore`
+   * @param data - the `data` of a snapshot of an `EngineStore`
    * @param instanceShard - hides the series of all other instances
    */
   open(data: unknown, instanceShard?: ShardedSelector["instanceShard"]): OpenedSnapshot {
@@ -53,7 +54,7 @@ export class SnapshotReader {
       try {
         yield* results;
       } catch (error) {
-        throw failureOf(error, list.folder);
+        throw failureOf(error, list.blobs.folder);
       }
     }
     async function* selecting(selector: SampleSelector): AsyncGenerator<HostRuns> {
@@ -69,14 +70,14 @@ export class SnapshotReader {
   }
 
   #segmentOf(
-    { id, folder, cacheBytes }: SnapshotData["list"],
+    { id, blobs, cacheBytes }: SnapshotData["list"],
     { info, deletions, ...state }: SegmentState,
     expiry: Expiry | undefined,
   ): Segment {
     this.#caches ??= createCaches(cacheBytes / 2, cacheBytes);
     this.#sweep ??= setInterval(() => this.#evictIdle(), sweepMs).unref();
     const key = `${id}/${info.name}`;
-    const file = this.#files.get(key)?.file ?? new SegmentFile(folder, info, this.#caches);
+    const file = this.#files.get(key)?.file ?? new SegmentFile(blobsAt(blobs), info, this.#caches);
     this.#files.set(key, { file, listedMs: performance.now() });
     return Object.assign(new Segment(file, () => expiry), state, {
       tombstones: deletions.map((deletion) => new Tombstone(deletion)),

@@ -1,6 +1,7 @@
 import type { Deletion } from "@mon/store";
 import type { ExpiryData, SnapshotRequest, StoreSnapshot } from "@mon/store/internal";
 import { HeldMemory } from "@mon/store/internal";
+import type { BlobAddress } from "../blobs/blobs.ts";
 import type { Loss } from "../database/damage.ts";
 import type { Head } from "../head/head.ts";
 import { Search } from "../query/search.ts";
@@ -11,7 +12,7 @@ import type { HeadCopy } from "./head-copy.ts";
 
 /** The `data` of a snapshot. Segment files never change, so it only names them. The samples in the head are copied. */
 export interface SnapshotData {
-  readonly list: Pick<SegmentList, "id" | "folder" | "cacheBytes">;
+  readonly list: Pick<SegmentList, "id" | "cacheBytes"> & { readonly blobs: BlobAddress };
   readonly segments: readonly SegmentState[];
   readonly head: HeadCopy;
   readonly losses: readonly Loss[];
@@ -48,10 +49,10 @@ export async function takeSnapshot(
         { numbers: copier },
       );
     const head = copier.finish();
-    const { id, folder, cacheBytes } = deps.segments;
+    const { id, blobs, cacheBytes } = deps.segments;
     const expiry = pinned.segments.find((segment) => segment.expiry)?.expiry?.data;
     const data: SnapshotData = {
-      list: { id, folder, cacheBytes },
+      list: { id, blobs: blobs.address, cacheBytes },
       segments,
       head,
       losses: deps.losses,

@@ -5,13 +5,13 @@ import type { Generation } from "../head/generation.ts";
 import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";
 import type { BufferPool } from "../journal/buffer-pool.ts";
 import type { HighWaterFile } from "../journal/high-water.ts";
-import type { JournalFiles } from "../journal/journal-files.ts";
+import type { Journals } from "../journal/journals.ts";
 import type { Merger } from "../merge/merger.ts";
 import type { Resumption } from "../retirement/resumption.ts";
 import type { Retirer } from "../retirement/retirer.ts";
 
 export interface FlusherDeps extends HostWriterDeps {
-  readonly files: JournalFiles;
+  readonly files: Journals;
   readonly highWater: HighWaterFile;
   readonly merger: Merger;
   readonly resumption: Pick<Resumption, "check">;

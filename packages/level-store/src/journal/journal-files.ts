@@ -1,21 +1,32 @@
-import { mkdir, readdir } from "node:fs/promises";
-import { join } from "node:path";
+import { constants } from "node:fs";
+import { type FileHandle, mkdir, open, readdir, readFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { syncDirectory } from "@mon/base/node";
-import { JournalFile } from "./journal-file.ts";
+import type { Journals, MarkFile } from "@mon/store-engine/internal";
+import { DiskJournalFile } from "./disk-journal-file.ts";
 
 const folder = "journal";
+const marksName = "HIGHWATER";
 
 /**
  * The numbered files of a journal. A file is reused after its content was flushed, because overwriting allocated blocks costs a
  * third as much as extending a file.
  */
-export class JournalFiles {
+export class JournalFiles implements Journals {
+  readonly marks: MarkFile;
+  readonly #marks: FileHandle;
   readonly #path: string;
-  readonly #all: JournalFile[];
-  readonly #spare: JournalFile[] = [];
+  readonly #all: DiskJournalFile[];
+  readonly #spare: DiskJournalFile[] = [];
   #made: number;
 
-  private constructor(path: string, files: JournalFile[], made: number) {
+  private constructor(path: string, files: DiskJournalFile[], made: number, marks: FileHandle) {
+    this.marks = {
+      read: () => readFile(join(dirname(path), marksName)),
+      write: async (bytes) => void (await marks.write(bytes, 0, bytes.length, 0)),
+      sync: () => marks.sync(),
+    };
+    this.#marks = marks;
     this.#path = path;
     this.#all = files;
     this.#made = made;
@@ -27,32 +38,32 @@ export class JournalFiles {
     const made = await mkdir(path, { recursive: true });
     if (made !== undefined) await syncDirectory(directory);
     const numbers = (await readdir(path)).filter((name) => /^\d{1,9}$/.test(name)).map(Number);
-    const files: JournalFile[] = [];
+    const files: DiskJournalFile[] = [];
     try {
-      for (const number of numbers) files.push(await JournalFile.open(join(path, String(number))));
+      for (const number of numbers) files.push(await DiskJournalFile.open(join(path, String(number))));
+      const marks = await open(join(directory, marksName), constants.O_RDWR | constants.O_CREAT);
+      return new JournalFiles(path, files, Math.max(-1, ...numbers) + 1, marks);
     } catch (error) {
       for (const file of files) await file.close();
       throw error;
     }
-    return new JournalFiles(path, files, Math.max(-1, ...numbers) + 1);
   }
 
-  get all(): readonly JournalFile[] {
+  get all(): readonly DiskJournalFile[] {
     return this.#all;
   }
 
   /** Returns a spare file or a new one, to be written from its start. */
-  async acquire(): Promise<JournalFile> {
+  async acquire(): Promise<DiskJournalFile> {
     const spare = this.#spare.pop();
     if (spare !== undefined) return spare;
-    const file = await JournalFile.open(join(this.#path, String(this.#made++)));
+    const file = await DiskJournalFile.open(join(this.#path, String(this.#made++)));
     this.#all.push(file);
     await syncDirectory(this.#path);
     return file;
   }
 
-  /** Returns a file whose content is not needed any more. */
-  release(file: JournalFile): void {
+  release(file: DiskJournalFile): void {
     this.#spare.push(file);
   }
 
@@ -67,6 +78,7 @@ export class JournalFiles {
   }
 
   async close(): Promise<void> {
+    await this.#marks.close();
     for (const file of this.#all.splice(0)) await file.close();
   }
 }

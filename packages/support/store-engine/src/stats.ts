@@ -1,8 +1,9 @@
 import { latestWithin } from "@mon/base/node";
 import type { StoreStats } from "@mon/store";
-import type { Contents } from "@mon/store-engine/internal";
-import { allChunks, formatVersion } from "@mon/store-engine/internal";
-import type { StoreDirectory } from "./store-directory.ts";
+import { allChunks } from "./chunks/chunk-key.ts";
+import type { Contents } from "./contents.ts";
+import type { ContentsKeeper } from "./contents-keeper.ts";
+import { formatVersion } from "./database/version.ts";
 
 /** Statistics of a level store. */
 export interface LevelStoreStats extends StoreStats {
@@ -26,28 +27,27 @@ export interface DiskUsage {
 const diskWaitMs = 2_000;
 
 /** Returns a function that checks the free space and measures the directory. While the disk hangs, it returns the previous sizes. */
-export function diskUsageMeter(directory: StoreDirectory): () => Promise<DiskUsage | undefined> {
+export function diskUsageMeter(keeper: ContentsKeeper): () => Promise<DiskUsage | undefined> {
   return latestWithin(diskWaitMs, async () => {
-    await directory.reserve?.check();
-    const { contents, size } = directory;
+    await keeper.reserve?.check();
+    const { contents, backend } = keeper;
     // The statistics must also be available while the directory is being reopened.
     const chunkBytes = contents?.merger.hasChunks
       ? await contents.database.sizeOf(allChunks).catch(() => 0)
       : 0;
-    return { bytes: await size.bytes(), chunkBytes };
+    return { bytes: await backend.bytes(), chunkBytes };
   });
 }
 
 /** @param conflicts - the timestamps at which reads have found samples that disagree */
 export function statsOf(
-  directory: StoreDirectory,
+  keeper: ContentsKeeper,
   usage: DiskUsage | undefined,
   conflicts: number,
 ): LevelStoreStats {
-  const { contents, damage } = directory;
+  const { contents, damage } = keeper;
   const flushFailure = contents?.flushFailure;
-  const unavailable =
-    directory.refusal ?? directory.hang ?? (contents?.writer.isFull ? flushFailure : undefined);
+  const unavailable = keeper.refusal ?? keeper.hang ?? (contents?.writer.isFull ? flushFailure : undefined);
   return {
     hosts: contents?.catalogue.hosts ?? 0,
     series: contents?.catalogue.series ?? 0,

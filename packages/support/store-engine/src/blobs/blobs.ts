@@ -1,0 +1,45 @@
+export interface ReadableFile extends AsyncDisposable {
+  /** May read fewer bytes than `length`. It reads none at the end of the file, or where the bytes are lost. */
+  read(bytes: Uint8Array, offset: number, length: number, position: number): Promise<{ bytesRead: number }>;
+}
+
+/** A blob that is written from front to back. Disposing of it removes it, unless it was finished. */
+export interface NewBlob extends Disposable {
+  /** The caller may reuse the bytes afterwards. */
+  write(bytes: Uint8Array): void;
+  finish(): void;
+}
+
+/** Reads blobs: the named, immutable files that hold segments. */
+export interface BlobReader {
+  /** @returns undefined if the blob is known to be missing */
+  open(name: string): Promise<ReadableFile | undefined>;
+}
+
+/** What a worker thread does with blobs. */
+export interface WorkerBlobs extends BlobReader {
+  create(name: string): NewBlob;
+  /** Makes the finished blobs durable. */
+  sync(): Promise<void>;
+}
+
+/** Tells a worker thread how to reach blobs. */
+export interface BlobAddress {
+  readonly folder: string;
+}
+
+/** The blobs of a store, in the thread that has opened it. */
+export interface Blobs extends BlobReader {
+  readonly address: BlobAddress;
+  /** Returns the names of all blobs, also of unfinished ones. */
+  list(): Promise<readonly string[]>;
+  /** @throws if the blob is missing */
+  stat(name: string): Promise<{ readonly bytes: number; readonly modifiedMs: number }>;
+  /** Returns the digits that begin the names of one job's blobs. @param ordinal - is above the digits of all listed blobs */
+  jobName(ordinal: number): string;
+  /** Called before the first blob is written. */
+  prepare(): Promise<void>;
+  /** Does nothing if the blob is missing. */
+  remove(name: string): Promise<void>;
+  freeBytes(): Promise<number>;
+}
