@@ -268,7 +268,7 @@ export class HostWatch {
 
   /**
    * The hosts that have stopped reporting, as this broker knows them. Findings, metrics and rules all use this, so that they
-   * agree. It takes O(hosts), and is cached for a second, or longer in a mass failure.
+   * agree. It takes O(hosts) while any is down, and is cached for a second, or longer in a mass failure.
    */
   get silence(): HostSilence {
     const atMs = monotonicNow(this.#deps.clock);
@@ -277,8 +277,7 @@ export class HostWatch {
       // Peers seem unreachable for a moment after each stall, so an isolation is reported only once they count as lost.
       const isolatedSinceMs = this.#peers?.areAllLost ? this.#monitor.isolatedSinceMs : undefined;
       const nowMs = this.#deps.clock.now();
-      const hosts: Host[] = [];
-      for (const host of this.#monitor.hosts) if (isNoteworthy(host)) hosts.push(host);
+      const hosts = [...this.#monitor.troubled()];
       const mixed = hosts.filter(({ profile }) => (profile?.mixedUntilMs ?? 0) > nowMs).map(({ key }) => key);
       const suspect = hosts
         .filter((host) => host.state === "suspect" && host.maintenance === undefined && !lateSenderOf(host))
@@ -314,7 +313,7 @@ export class HostWatch {
 
   /** The hosts for whose targets no alert is raised: those that are down or suspect, or in maintenance. */
   *mutedKeys(): Generator<string> {
-    for (const { key, state, maintenance } of this.#monitor.hosts)
+    for (const { key, state, maintenance } of this.#monitor.troubled())
       if (state === "down" || state === "suspect" || maintenance !== undefined) yield key;
   }
 
@@ -324,7 +323,8 @@ export class HostWatch {
    */
   takeClockOffsets(): ReadonlyMap<string, number> {
     const offsets = new Map<string, number>();
-    for (const { key, reporting, lastHeartbeatMs, profile } of this.#monitor.hosts) {
+    const former = [...this.#clockOffsets.keys()].flatMap((key) => this.#monitor.host(key) ?? []);
+    for (const { key, reporting, lastHeartbeatMs, profile } of [...this.#monitor.troubled(), ...former]) {
       if (reporting === undefined || reporting.is === "silent" || lastHeartbeatMs !== undefined) continue;
       if (reporting.behindMs !== undefined && profile?.sender?.isLate !== true)
         offsets.set(key, -reporting.behindMs);
@@ -602,16 +602,6 @@ export class HostWatch {
     if (hosts > loggedMax)
       logger.warn({ hosts: hosts - loggedMax }, "further hosts are down, or no longer down");
   }
-}
-
-/** Whether a host may appear in a {@link HostSilence}. */
-function isNoteworthy({ state, profile }: Host): boolean {
-  return (
-    state === "down" ||
-    state === "suspect" ||
-    profile?.mixedUntilMs !== undefined ||
-    profile?.sender?.isLate === true
-  );
 }
 
 function sendPeriodMs(heartbeatMs: number): number {

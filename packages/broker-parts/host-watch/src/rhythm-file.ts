@@ -91,10 +91,12 @@ export class RhythmFile {
 
   async #write(): Promise<void> {
     const { rhythms, now } = this.#deps;
-    const hosts = Array.from(new Map([...this.#former, ...rhythms()]), ([key, rhythm]) => [
-      key,
-      ...[rhythm.intervalMs, rhythm.silentAfterMs, rhythm.lastMs].map(Math.round),
-    ]);
+    const hosts: unknown[] = [];
+    const add = ([key, { intervalMs, silentAfterMs, lastMs }]: readonly [string, KeptRhythm]): unknown =>
+      hosts.push([key, Math.round(intervalMs), Math.round(silentAfterMs), Math.round(lastMs)]);
+    // If a host is in both lists, the later entry is the one that is read.
+    for (const entry of this.#former) add(entry);
+    for (const entry of rhythms()) add(entry);
     if (hosts.length === 0 && this.#written.hosts === 0) return;
     const atMs = now();
     this.#written = { atMs, hosts: hosts.length };

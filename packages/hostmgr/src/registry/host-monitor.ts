@@ -465,6 +465,11 @@ export class HostMonitor {
     return this.#registry.hosts;
   }
 
+  /** See {@link HostRegistry.troubled}. */
+  troubled(): Iterable<Host> {
+    return this.#registry.troubled();
+  }
+
   /** Yields the reporting pattern of each watched host, with wall-clock times, so that it can be saved for the next start. */
   rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
     return this.#reports.rhythms();

@@ -58,6 +58,8 @@ export class HostRegistry {
   readonly #hostsMax: number;
   readonly #merged: ((key: string) => void) | undefined;
   readonly #hosts = new SequentialMap<Host>();
+  /** By the index of a host, 1 if it is troubled or has changed since it was found not to be. */
+  #mayBeTroubled = new Uint8Array(0);
   /** Keys by address. */
   readonly #byAddress = new Map<string, string>();
   /** The last values of these fields, which the next host shares if its own are equal. */
@@ -90,6 +92,18 @@ export class HostRegistry {
 
   get hosts(): IterableIterator<Host> {
     return this.#hosts.values();
+  }
+
+  /**
+   * Yields the hosts that are suspect, down or in maintenance, have a late sender or a clock that is behind, or have been mixed. It reads
+   * only those and the hosts that have changed since the last call, so it costs little in a healthy fleet.
+   */
+  *troubled(): Generator<Host, void> {
+    for (let at = this.#mayBeTroubled.indexOf(1); at >= 0; at = this.#mayBeTroubled.indexOf(1, at + 1)) {
+      const host = this.#hosts.at(at);
+      if (host !== undefined && isTroubled(host)) yield host;
+      else this.#mayBeTroubled[at] = 0;
+    }
   }
 
   get verdictOptions(): VerdictOptions {
@@ -149,7 +163,7 @@ export class HostRegistry {
     if (known !== undefined) for (const before of known.addresses) this.#release(before, known.key);
     if (address !== undefined) this.#claim(address, key);
     for (const kept of host.addresses) this.#byAddress.set(kept, key);
-    this.#hosts.set(key, host);
+    this.#put(host);
     return host;
   }
 
@@ -379,8 +393,18 @@ export class HostRegistry {
   /** Replaces a host with a copy, which the caller changes before anything else reads it. */
   #edit(host: Host): HostDraft {
     const copy = copyOf(host);
-    this.#hosts.set(copy.key, copy);
+    this.#put(copy);
     return copy;
+  }
+
+  #put(host: Host): void {
+    const index = this.#hosts.set(host.key, host);
+    if (index >= this.#mayBeTroubled.length) {
+      const grown = new Uint8Array(2 * index + 16);
+      grown.set(this.#mayBeTroubled);
+      this.#mayBeTroubled = grown;
+    }
+    this.#mayBeTroubled[index] = 1;
   }
 
   #editKey(key: string): HostDraft | undefined {
@@ -456,6 +480,17 @@ export class HostRegistry {
     this.#hosts.delete(key);
     for (const address of addresses) this.#release(address, key);
   }
+}
+
+function isTroubled({ state, maintenance, reporting, profile }: Host): boolean {
+  return (
+    state === "down" ||
+    state === "suspect" ||
+    maintenance !== undefined ||
+    reporting?.behindMs !== undefined ||
+    profile?.mixedUntilMs !== undefined ||
+    profile?.sender?.isLate === true
+  );
 }
 
 function mapped<Key, Value>(

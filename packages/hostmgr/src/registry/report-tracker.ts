@@ -206,8 +206,9 @@ export class ReportTracker {
 
   /** The rhythms of all hosts, with times of the wall clock. */
   *rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
-    for (const [key, rhythm] of this.#deadlines.rhythms())
-      yield [key, { ...rhythm, lastMs: this.#deps.clock.toWall(rhythm.lastMs) }];
+    const offsetMs = this.#deps.clock.toWall(0);
+    for (const [key, { intervalMs, silentAfterMs, lastMs }] of this.#deadlines.rhythms())
+      yield [key, { intervalMs, silentAfterMs, lastMs: lastMs + offsetMs }];
   }
 
   forget(key: string): void {

@@ -263,3 +263,18 @@ it("throws for options and sightings of the wrong type", () => {
   expect(() => see(registry, { atMs: "x" as never })).toThrow("atMs to be a number");
   expect(registry.size).toBe(0);
 });
+
+it("lists a host as troubled for as long as it is", () => {
+  const registry = new HostRegistry();
+  const troubled = (): string[] => Array.from(registry.troubled(), ({ key }) => key);
+  for (let i = 0; i < 40; i++) registry.see({ source: "report", hostId: `web-${i}`, atMs: 0 });
+  expect(troubled()).toEqual([]);
+  registry.report("web-3", { is: "silent", lastMs: 0, intervalMs: 1_000 });
+  registry.maintain("web-39", { untilMs: undefined, by: "", reason: "" });
+  registry.judge(10_000);
+  expect([troubled(), troubled()]).toEqual(Array(2).fill(["web-3", "web-39"]));
+  registry.unsee("web-39", "report");
+  registry.report("web-3", { is: "regular", lastMs: 11_000, intervalMs: 1_000 });
+  registry.judge(11_000);
+  expect(troubled()).toEqual([]);
+});

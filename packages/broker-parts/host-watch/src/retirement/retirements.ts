@@ -6,7 +6,7 @@ import { readNodeTargets } from "./node-targets.ts";
 
 /** Dependencies of {@link Retirements}. */
 export interface RetirementsDeps {
-  readonly monitor: () => Pick<HostMonitor, "host" | "hosts" | "isMine" | "unsee">;
+  readonly monitor: () => Pick<HostMonitor, "host" | "troubled" | "isMine" | "unsee">;
   readonly source: QuerySource;
   /** Milliseconds since the Unix epoch. */
   readonly now: () => number;
@@ -91,14 +91,14 @@ export class Retirements {
     }
   }
 
-  /** Returns the hosts to check now, those that have waited longest first. O(hosts). */
+  /** Returns the hosts to check now, those that have waited longest first. */
   #takeDue(): ReadonlyMap<string, Candidate> {
     const nowMs = this.#deps.now();
     const monitor = this.#deps.monitor();
     for (const key of this.#candidates.keys())
       if (this.#overdue(monitor.host(key)) === undefined) this.#candidates.delete(key);
     const due: [string, Candidate][] = [];
-    for (const host of monitor.hosts) {
+    for (const host of monitor.troubled()) {
       const candidate = this.#overdue(host);
       if (candidate === undefined) continue;
       const { stoppedMs, waitUntilMs, checkedMs } = candidate;
