@@ -23,7 +23,7 @@ export const alertSeries = {
 export const alertSeriesNames: ReadonlySet<string> = new Set(Object.values(alertSeries));
 
 /** Returns the samples that persist an alert's state, so that another process can restore it. */
-export function samplesOfAlert(alert: Alert): RuleSample[] {
+function samplesOfAlert(alert: Alert): RuleSample[] {
   const { labels, state, activeAtMs, firedAtMs = activeAtMs, keepFiringSinceMs, notifiedAtMs } = alert;
   const sample = (name: string, value: number): RuleSample => ({
     labels: labels.with("__name__", name),
@@ -38,6 +38,11 @@ export function samplesOfAlert(alert: Alert): RuleSample[] {
     ...(keepFiringSinceMs === undefined ? [] : [sample(alertSeries.kept, keepFiringSinceMs / 1_000)]),
     ...notified,
   ];
+}
+
+/** Yields the samples of several alerts, which it builds only as they are read. */
+export function* samplesOfAlerts(alerts: readonly Alert[]): Generator<RuleSample, void> {
+  for (const alert of alerts) yield* samplesOfAlert(alert);
 }
 
 /** Returns the label sets of all series that store these alerts. */

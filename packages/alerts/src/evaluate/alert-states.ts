@@ -47,6 +47,14 @@ export class AlertStates {
     return this.#superseded.size === 0 ? noAlerts : [...this.#superseded.values()];
   }
 
+  /** Returns a finding with the labels and annotations of its alert, where those are equal, so that a large result takes little memory. */
+  sharing(finding: Finding): Finding {
+    const known = this.#alerts.get(finding.labels.key);
+    if (known === undefined) return finding;
+    const { annotations } = areSame(known.annotations, finding.annotations) ? known : finding;
+    return { labels: known.labels, annotations, value: finding.value };
+  }
+
   /** Replaces all alerts with restored or inherited ones. */
   restore(alerts: readonly Alert[]): void {
     for (const alert of alerts) this.#keepPrevious(alert);

@@ -4,7 +4,7 @@ import { isStarterRule } from "../starter-rules/identity.ts";
 import { asContinued, withTargetLabels } from "../starter-rules/target-labels.ts";
 import { AlertTemplate } from "../template/alert-template.ts";
 import { type Alert, asHeld } from "./alert.ts";
-import { readAlerts, type StoredAlert, samplesOfAlert, seriesOfAlerts } from "./alert-series.ts";
+import { readAlerts, type StoredAlert, samplesOfAlerts, seriesOfAlerts } from "./alert-series.ts";
 import { AlertStates, type Finding } from "./alert-states.ts";
 import { isLater, latestState } from "./latest-state.ts";
 import {
@@ -16,7 +16,6 @@ import {
   withLabels,
 } from "./rule-evaluator.ts";
 import { canProduce } from "./rule-identity.ts";
-import type { RuleSample } from "./rule-store.ts";
 
 /** Number of alerts whose templates are expanded before yielding to the event loop. */
 const alertsPerTurn = 500;
@@ -151,17 +150,8 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
       this.#states.clear();
       throw new Error(`exceeded limit of ${this.limit} with ${active.length} alerts`);
     }
-    await this.written.write(await this.#samplesOfAlerts(), readMs);
+    await this.written.write(samplesOfAlerts(this.alerts), readMs);
     return result.missing;
-  }
-
-  async #samplesOfAlerts(): Promise<RuleSample[]> {
-    const samples: RuleSample[] = [];
-    for (const [i, alert] of this.#states.alerts.entries()) {
-      if (i % alertsPerTurn === alertsPerTurn - 1) await this.deps.breathe?.();
-      for (const sample of samplesOfAlert(alert)) samples.push(sample);
-    }
-    return samples;
   }
 
   /** Lets restored alerts be sent during the hold if a complete result still has them. No state changes. */
@@ -326,7 +316,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     const findings: Finding[] = [];
     for (const [i, sample] of samples.entries()) {
       if (i % alertsPerTurn === alertsPerTurn - 1) await this.deps.breathe?.();
-      findings.push(await this.#findingOf(sample, atMs));
+      findings.push(this.#states.sharing(await this.#findingOf(sample, atMs)));
     }
     const choice = this.rule.annotations.find(([name]) => name === "no_data")?.[1] ?? "resolve";
     const isHeld = !hasData && samples.length === 0 && choice !== "resolve";

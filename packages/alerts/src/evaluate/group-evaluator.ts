@@ -1,6 +1,6 @@
 import type { Labels } from "@mon/promql";
 import type { Rule, RuleGroup } from "../rules/rule.ts";
-import type { Alert } from "./alert.ts";
+import { type Alert, noAlerts } from "./alert.ts";
 import { AlertingEvaluator } from "./alerting-evaluator.ts";
 import { RecordingEvaluator } from "./recording-evaluator.ts";
 import type { RuleEvaluator, RuleEvaluatorDeps, RuleStatus } from "./rule-evaluator.ts";
@@ -30,7 +30,8 @@ export class GroupEvaluator {
 
   /** All pending, firing and recently resolved alerts of the group. */
   get alerts(): readonly Alert[] {
-    return this.#rules.flatMap(({ shownAlerts }) => shownAlerts);
+    // `flatMap` would take ten times as long for each alert.
+    return noAlerts.concat(...this.#rules.map(({ shownAlerts }) => shownAlerts));
   }
 
   /** The series that the rules have written and not ended. */

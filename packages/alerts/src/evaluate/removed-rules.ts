@@ -1,7 +1,7 @@
 import type { Labels } from "@mon/promql";
 import type { Rule } from "../rules/rule.ts";
 import type { Alert } from "./alert.ts";
-import { readNotifiedAlerts, samplesOfAlert, seriesOfAlerts } from "./alert-series.ts";
+import { readNotifiedAlerts, samplesOfAlerts, seriesOfAlerts } from "./alert-series.ts";
 import { AlertStates } from "./alert-states.ts";
 import type { GroupEvaluator } from "./group-evaluator.ts";
 import { canProduce } from "./rule-identity.ts";
@@ -68,7 +68,7 @@ export class RemovedRules {
     // Drops alerts whose rule exists again, for example after it was moved to another file in two steps.
     this.#take([], []);
     this.#states.update([], atMs, false);
-    await this.#written.write(this.alerts.flatMap(samplesOfAlert), atMs);
+    await this.#written.write(samplesOfAlerts(this.alerts), atMs);
   }
 
   #take(alerts: readonly Alert[], series: readonly Labels[]): void {

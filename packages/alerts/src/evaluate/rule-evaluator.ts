@@ -4,6 +4,7 @@ import type { TemplateSettings } from "../template/alert-template.ts";
 import { type Alert, asHeld, noAlerts } from "./alert.ts";
 import { canProduce } from "./rule-identity.ts";
 import type { RuleAnswer, RuleStore } from "./rule-store.ts";
+import { isStoreUnavailable } from "./rule-store.ts";
 import { WrittenSeries } from "./written-series.ts";
 
 /** The dependencies of a rule evaluator. */
@@ -129,7 +130,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
       this.failed();
       health = "err";
       lastError = error instanceof Error ? error.message : String(error);
-      lacksStore = error instanceof Error && "code" in error && error.code === "STORE_UNAVAILABLE";
+      lacksStore = isStoreUnavailable(error);
     }
     this.#outcome = {
       rule: this.rule,

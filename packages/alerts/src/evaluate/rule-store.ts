@@ -56,3 +56,8 @@ export async function queryVector(
   if (result.type === "scalar") return { samples: [{ labels: Labels.empty, value: result.value }], hasData };
   throw new Error("rule result is not a vector or scalar");
 }
+
+/** Whether a store has failed because it cannot be reached, rather than because of the query or the samples. */
+export function isStoreUnavailable(error: unknown): boolean {
+  return error instanceof Error && "code" in error && error.code === "STORE_UNAVAILABLE";
+}

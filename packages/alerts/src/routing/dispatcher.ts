@@ -230,7 +230,8 @@ export class Dispatcher {
   notifiedOf(alert: Alert): boolean[] | undefined {
     const placement = this.#placements.get(keyOf(alert));
     if (placement?.routing !== this.#routing) return undefined;
-    const all = placement.routes.flatMap((route) => this.#byRoute.get(route) ?? []);
+    const all: RouteChannel[] = [];
+    for (const route of placement.routes) all.push(...(this.#byRoute.get(route) ?? []));
     const active = all.filter(({ route }) => !this.#mutedRoutes.has(route));
     // If a file has routes for the day and for the night, only one of them can be notified.
     const isCovered = alert.state === "firing" && active.some(({ route }) => route.isPeriodic);

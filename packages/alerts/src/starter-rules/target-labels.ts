@@ -55,11 +55,15 @@ export function asContinued(
 }
 
 function relabeled(findings: readonly Finding[], labels: ReadonlyMap<Finding, Labels>): Finding[] {
-  return findings.map((finding) => ({ ...finding, labels: labels.get(finding) ?? finding.labels }));
+  return findings.map((finding) => {
+    const chosen = labels.get(finding) ?? finding.labels;
+    return chosen === finding.labels ? finding : { ...finding, labels: chosen };
+  });
 }
 
 /** Returns the labels of a new starter alert. Its own take precedence over those of the targets. */
 export function extendedLabels(own: Labels, shared: Labels, sameNameRules: readonly AlertingRule[]): Labels {
+  if (shared === Labels.empty) return own;
   const room = Math.max(0, labelsMax - 1 - countOf(own));
   const added = [...shared].filter(([name]) => own.get(name) === "").slice(0, room);
   if (added.length === 0) return own;
@@ -80,7 +84,7 @@ function continuedLabels(findings: readonly Finding[], alerts: readonly Alert[])
   for (const finding of findings.toSorted((a, b) => b.labels.key.length - a.labels.key.length)) {
     const candidates = unassigned.get(hostOf(finding.labels)) ?? [];
     const [closest] = candidates
-      .filter((labels) => includesLabels(labels, finding.labels))
+      .filter((labels) => labels === finding.labels || includesLabels(labels, finding.labels))
       .sort((a, b) => distanceOf(a) - distanceOf(b));
     if (closest === undefined) continue;
     continued.set(finding, closest);

@@ -302,7 +302,10 @@ export class AlertEngine {
       rules.flatMap((rule) => unreadyAlertsOf(rule, nowMs)).map(({ labels }) => labels.key),
     );
     const facts = { isSilenced: this.#silencer(), isUnready: ({ key }: Labels) => unready.has(key), nowMs };
-    const alerts = own.flatMap(({ file, evaluator }) => (file === "starter" ? evaluator.alerts : []));
+    const none: readonly Alert[] = [];
+    const alerts = none.concat(
+      ...own.map(({ file, evaluator }) => (file === "starter" ? evaluator.alerts : none)),
+    );
     for (const { labels } of postponedAlerts({ ...facts, alerts, hostStates: this.#deps.hostStates }))
       unready.add(labels.key);
     return withSuperseded(this.#groups.alerts, rules).map((alert) =>

@@ -36,15 +36,17 @@ function isStillSpreading(
   { alerts, hostStates, isUnready, nowMs }: OutageFacts,
 ): boolean {
   if (down.length === 0 || down.some(({ firedAtMs = 0 }) => nowMs - firedAtMs >= gatherMsMax)) return false;
-  const ready = alerts.filter(
-    (alert) => isHostDown(alert) && alert.state === "firing" && !isUnready(alert.labels),
-  );
-  const named = new Set(ready.map(({ labels }) => labels.get("instance")));
+  const named = new Set<string>();
+  for (const alert of alerts)
+    if (isHostDown(alert) && alert.state === "firing" && !isUnready(alert.labels))
+      named.add(alert.labels.get("instance"));
   let expected = 0;
   // The suspect hosts of a late sender are another outage, and must not delay this one.
-  for (const [instance, isUp, state, lateSender] of hostStates())
-    if ((!isUp || (state === "suspect" && lateSender === undefined)) && !named.has(instance)) expected++;
-  return expected > 0 && down.length + expected >= massHostsMin;
+  for (const [instance, isUp, state, lateSender] of hostStates()) {
+    const isExpected = (!isUp || (state === "suspect" && lateSender === undefined)) && !named.has(instance);
+    if (isExpected && down.length + ++expected >= massHostsMin) return true;
+  }
+  return false;
 }
 
 function isIsolation(alert: Alert): boolean {

@@ -174,9 +174,12 @@ export class RuleGroups {
   /** The alerts of this broker's groups and of removed rules. Among alerts with equal labels, a firing one wins. */
   get alerts(): Alert[] {
     const byKey = new Map<string, Alert>();
-    for (const alert of this.#evaluators.flatMap(({ alerts }) => alerts)) {
-      const known = byKey.get(alert.labels.key);
-      if (known?.state !== "firing" || replacesStarterAlert(alert, known)) byKey.set(alert.labels.key, alert);
+    for (const { alerts } of this.#evaluators) {
+      for (const alert of alerts) {
+        const { key } = alert.labels;
+        const known = byKey.get(key);
+        if (known?.state !== "firing" || replacesStarterAlert(alert, known)) byKey.set(key, alert);
+      }
     }
     return [...byKey.values()];
   }

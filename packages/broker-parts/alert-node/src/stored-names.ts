@@ -16,15 +16,15 @@ export function storedLabels(labels: Labels, isReversible: boolean): Labels {
   let stored = isLabelName(metric)
     ? labels
     : labels.with("__name__", metric.replaceAll(/[^\w:]+/g, "_").replace(/^(?=\d)/, "_"));
-  const originals = new Map<string, string>();
+  const originals: [stored: string, original: string][] = [];
   for (const [name, value] of labels) {
     if (isLabelName(name)) continue;
     let storedName = prometheusLabel(name);
     while (stored.get(storedName) !== "") storedName += "_";
     stored = stored.with(name, "").with(storedName, value);
-    originals.set(storedName, name);
+    originals.push([storedName, name]);
   }
-  if (!isReversible || originals.size === 0) return stored;
+  if (!isReversible || originals.length === 0) return stored;
   return stored.with(originalNamesLabel, JSON.stringify(Object.fromEntries(originals)));
 }
 

@@ -41,6 +41,7 @@ export interface StoredRuleStoreDeps {
  */
 const endedSeriesMax = 4_096;
 const samplesPerBatch = 1_000;
+const recentMax = 64;
 /** Prometheus's stale marker. */
 const stale = { high: 0x7ff0_0000, low: 2 };
 
@@ -54,8 +55,8 @@ export class StoredRuleStore implements RuleStore {
   readonly #queue = new QueryQueue();
   /** When the host ids were last rotated, and how many series have ended since. */
   #ids = { begunMs: 0, endedSeries: 0, liveSeries: 0 };
-  /** The last timestamp that was written, and the number of its samples. */
-  #last = { timestampMs: 0, samples: 0 };
+  /** The number of samples at each of the last timestamps. A large result comes in several writes, between those of other groups. */
+  readonly #recent = new Map<number, number>();
 
   constructor(deps: StoredRuleStoreDeps) {
     this.#deps = deps;
@@ -123,12 +124,15 @@ export class StoredRuleStore implements RuleStore {
   #rotate(samples: readonly RuleSample[], timestampMs: number): number {
     if (this.#ids.endedSeries >= Math.max(endedSeriesMax, this.#ids.liveSeries))
       this.#ids = { begunMs: timestampMs, endedSeries: 0, liveSeries: 0 };
-    if (this.#last.timestampMs !== timestampMs) this.#last = { timestampMs, samples: 0 };
+    let live = this.#recent.get(timestampMs) ?? 0;
     for (const { value } of samples) {
       if (value === undefined) this.#ids.endedSeries++;
-      else this.#last.samples++;
+      else live++;
     }
-    this.#ids.liveSeries = Math.max(this.#ids.liveSeries, this.#last.samples);
+    this.#recent.delete(timestampMs);
+    if (this.#recent.size >= recentMax) this.#recent.delete(this.#recent.keys().next().value!);
+    this.#recent.set(timestampMs, live);
+    this.#ids.liveSeries = Math.max(this.#ids.liveSeries, live);
     return this.#ids.begunMs;
   }
 
@@ -173,11 +177,14 @@ function hostIdsOf(
   begunMs: number,
 ): (sample: RuleSample) => string {
   const hourlyIds = new Map<string, string>();
+  let last = { key: "", baseId: "" };
   return ({ labels }) => {
     const name = labels.get("__name__");
     const isPerHost = name.startsWith("mon_host_") || alertSeriesNames.has(name);
     // A segment indexes each pair of host id and instance, so all series about one instance use the same id.
-    const baseId = ruleHostId(writer, (isPerHost && labels.get("instance")) || labels.key);
+    const key = (isPerHost && labels.get("instance")) || labels.key;
+    if (key !== last.key) last = { key, baseId: ruleHostId(writer, key) };
+    const { baseId } = last;
     if (!isPerHost) return baseId;
     if (!hourlyIds.has(baseId)) hourlyIds.set(baseId, hourlyRuleHostId(baseId, atMs, begunMs));
     return hourlyIds.get(baseId)!;

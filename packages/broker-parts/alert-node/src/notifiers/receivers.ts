@@ -163,9 +163,9 @@ export class Receivers {
   haveTold(alert: Alert): boolean {
     const routed = this.#dispatcher.notifiedOf(alert);
     if (routed === undefined) return false;
-    const all = [...routed, ...[...this.#alertmanagers.values()].map((each) => each.hasTold(alert))];
+    for (const alertmanager of this.#alertmanagers.values()) routed.push(alertmanager.hasTold(alert));
     // A firing alert without receivers has not been notified, so that a receiver that is added later still gets it.
-    return all.every(Boolean) && (all.length > 0 || alert.state === "resolved");
+    return routed.every(Boolean) && (routed.length > 0 || alert.state === "resolved");
   }
 
   /** Routes and inhibits the firing ones of these alerts, without sending anything. */
