@@ -1,9 +1,13 @@
+import { freeBuffer } from "@mon/base/internal";
+
 /** Padding after the end of a block. Strings are copied in whole words, which may overrun their end. */
 export const spareBytes = 8;
 
 const sharedBlockBytes = 32_768;
 /** A larger region gets a block of its own, whose views then cost little beside it. */
 const sharedRegionBytesMax = 2_048;
+/** A block of this size has one region. A smaller one costs less if it is left to the garbage collector. */
+const freedBytesMin = 2 * sharedBlockBytes;
 
 /** Memory from which regions are cut, one after another. No part is used twice, so a region that was given back can still be read. */
 export class Block {
@@ -43,6 +47,15 @@ export class Block {
   giveBack(size: number): void {
     this.liveBytes -= size;
     this.arena.liveBytes -= size;
+  }
+
+  /**
+   * Gives back a region that nothing reads any more, and frees a large one at once. The copies that a growing region leaves behind add up
+   * to four times its size, and only a full collection would free them.
+   */
+  free(size: number): void {
+    this.giveBack(size);
+    if (this.bytes.length >= freedBytesMin) freeBuffer(this.bytes.buffer);
   }
 }
 

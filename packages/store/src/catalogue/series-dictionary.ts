@@ -145,7 +145,7 @@ export class SeriesDictionary {
     this.#block.ints[this.#fieldsAt + fields * slot + note] = value;
   }
 
-  /** The memory that holds the encoded series. It may be replaced when series are added or updated. */
+  /** The memory that holds the encoded series. It may be replaced and freed when series are added or updated. */
   get texts(): DataView {
     return this.#texts.view;
   }
@@ -416,7 +416,7 @@ export class SeriesDictionary {
     const to = from.arena.take(size, size >> 2);
     if (this.#textBytes > 0)
       to.bytes.set(from.bytes.subarray(this.#textsAt, this.#textsAt + this.#textBytes), to.end - size);
-    from.giveBack(this.#textBytes);
+    from.free(this.#textBytes);
     this.#texts = to;
     this.#textsAt = to.end - size;
     this.#textBytes = size;
@@ -433,7 +433,7 @@ export class SeriesDictionary {
       to.floats.set(from.floats.subarray(this.#lastMsAt, this.#lastMsAt + size), lastMsAt);
       to.ints.set(from.ints.subarray(this.#fieldsAt, this.#fieldsAt + fields * size), fieldsAt);
     }
-    from.giveBack(regionBytesOf(this.#capacity));
+    from.free(regionBytesOf(this.#capacity));
     this.#block = to;
     this.#capacity = capacity;
     // The division has made a double of each, which a field would keep in a box.
