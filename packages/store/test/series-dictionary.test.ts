@@ -109,3 +109,24 @@ it("gives the last values of each metric that a filter lists", () => {
   const filter = SeriesFilter.of(compileMatchers([{ label: "__name__", type: "=~", value: "c|d|a" }]));
   expect(host.latest(filter).samples.map(({ name }) => name)).toEqual(["a", "c"]);
 });
+
+it("frees the memory that a large dictionary outgrows, and keeps its series", () => {
+  const dictionary = new SeriesDictionary("h");
+  const fragments = Array.from({ length: 8 }, (_, part) =>
+    fragmentFromSamples(
+      "h",
+      1,
+      Array.from({ length: 2_000 }, (_, i) => ({
+        name: "up",
+        labels: { instance: `device-${part}-${i}` },
+        value: 1,
+      })),
+    ),
+  );
+  const texts = fragments.map(({ bytes }) => {
+    dictionary.add(bytes, dictionary.find(bytes), () => ({ number: 0, flags: 0 }));
+    return dictionary.texts.buffer;
+  });
+  expect(texts[2]!.byteLength).toBe(0);
+  expect(fragments.every(({ bytes }) => dictionary.find(bytes).isKnown)).toBe(true);
+});

@@ -217,6 +217,15 @@ export class Catalogue {
     return this.#ordered.all();
   }
 
+  /** Returns the sorted ids of the hosts in memory that pass a test. If few do, it costs far less than {@link Catalogue.hostIds}. */
+  hostIdsWhere(test: (host: HostState) => boolean): string[] {
+    const hostIds: string[] = [];
+    this.#hosts.forEach((host, hostId) => {
+      if (test(host)) hostIds.push(hostId);
+    });
+    return hostIds.sort();
+  }
+
   /** The state of a host; undefined when it is not known, or not in memory. */
   host(hostId: string): HostState | undefined {
     return this.#hosts.get(hostId);

@@ -217,8 +217,9 @@ export class HostCache {
     const idleMs = isCrowded ? Math.min(hostIdleMs, crowdedIdleMs) : hostIdleMs;
     const nowMs = now();
     // The absolute value also covers a clock that was set back.
-    const isIdle = (hostId: string): boolean => Math.abs(nowMs - this.#usedMs(hostId)) >= idleMs;
-    return this.#evict(catalogue.hostIds().filter(isIdle));
+    return this.#evict(
+      catalogue.hostIdsWhere(({ hostId }) => Math.abs(nowMs - this.#usedMs(hostId)) >= idleMs),
+    );
   }
 
   /** Evicts those hosts that were loaded but not written to, and so need not be saved. */

@@ -119,10 +119,12 @@ export class Retirer {
   }
 
   #examineAll(isUrgent = false): Promise<void> {
-    const { catalogue, exclusively, flush } = this.#deps;
+    const { catalogue, policy, exclusively, flush } = this.#deps;
+    const isLarge = ({ series }: HostState): boolean =>
+      isWorthRetiring(policy, series.withInstance, series.size);
     const run = async (): Promise<void> => {
       this.#seriesMin = catalogue.seriesInMemory;
-      const unflushed = await exclusively(() => this.#retireAndSave(catalogue.hostIds()));
+      const unflushed = await exclusively(() => this.#retireAndSave(catalogue.hostIdsWhere(isLarge)));
       const others = catalogue.seriesInMemory - unflushed;
       // New series of a host with retired ones cannot retire until a flush has checked them.
       let waiting = unflushed;
