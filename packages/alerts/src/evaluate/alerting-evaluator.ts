@@ -124,10 +124,13 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   protected override async run(atMs: number, readMs: number): Promise<readonly string[]> {
     const result = await this.#query(readMs, atMs);
     assertDifferent(result.findings, "alert labels");
+    const isLarge = result.findings.length > alertsPerTurn;
+    if (isLarge) await this.deps.breathe?.();
     if (this.#inherited.size > 0) await this.#dropAlertsOfOtherRules(result, readMs);
     if (this.#restore !== undefined) await this.#checkGap({ ...this.#restore, atMs });
     const startsMs = this.#restore && (await this.#startsInPause(result, { ...this.#restore, atMs }));
     const findings = await this.#withTargetLabels(result.findings, readMs);
+    if (isLarge) await this.deps.breathe?.();
     this.assertNotHeld();
     this.#restore = undefined;
     this.#evaluatedAtMs = atMs;

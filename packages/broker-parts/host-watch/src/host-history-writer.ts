@@ -139,8 +139,8 @@ export class HostHistoryWriter {
     };
     let reports: PlainReport[] = [];
     let samples = 0;
-    for (const [timestampMs, part] of partsOf(waiting, changes)) {
-      reports.push(...this.#reportsOf(part, timestampMs, isFull));
+    for (const [timestampMs, part, isUnique] of partsOf(waiting, changes)) {
+      for (const report of this.#reportsOf(part, timestampMs, isFull)) reports.push({ ...report, isUnique });
       samples += part.length;
       if (samples < samplesAtOnce) continue;
       await submit(reports);
@@ -198,13 +198,13 @@ export class HostHistoryWriter {
 function* partsOf(
   checks: ReadonlyMap<number, ReadonlyMap<string, HostSample>>,
   changes: readonly RegistryTransition[],
-): Generator<readonly [timestampMs: number, samples: readonly HostSample[]]> {
-  for (const [timestampMs, samples] of checks) yield [timestampMs, [...samples.values()]];
+): Generator<readonly [timestampMs: number, samples: readonly HostSample[], isUnique: boolean]> {
+  for (const [timestampMs, samples] of checks) yield [timestampMs, [...samples.values()], false];
   for (const [timestampMs, all] of Map.groupBy(changes, ({ atMs }) => Math.floor(atMs))) {
     // A later change of a host replaces an earlier one.
     const latest = new Map(all.map((change) => [change.key, change]));
     for (const part of slicesOf([...latest.values()], samplesAtOnce / 2))
-      yield [timestampMs, part.flatMap(samplesOfChange)];
+      yield [timestampMs, part.flatMap(samplesOfChange), true];
   }
 }
 

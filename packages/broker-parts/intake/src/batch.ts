@@ -228,7 +228,7 @@ export class BatchReader {
     samples.set(written);
     const host = this.#hostOf(report.hostId);
     const timestamp = wireTimestampOf(report);
-    if (host === undefined || timestamp === undefined || (report.faults?.size ?? 0) > 0)
+    if (host === undefined || timestamp === undefined || report.isUnique || (report.faults?.size ?? 0) > 0)
       return this.#takeIrregular(batch, reportIndex, { report, samples }, nowMs);
     const { timestampHigh, timestampLow } = timestamp;
     return this.#takeSent(

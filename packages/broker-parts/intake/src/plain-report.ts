@@ -14,6 +14,8 @@ export interface PlainReport {
   readonly samples: readonly PlainSample[];
   /** Faults that the caller found while it converted the report from another format. */
   readonly faults?: FoundFaults | undefined;
+  /** Whether no later report will have the same list of series, so that its layout is not worth keeping. */
+  readonly isUnique?: boolean;
 }
 
 /** A sample of a {@link PlainReport}. By default it has no labels, no kind and no flags. */

@@ -46,6 +46,9 @@ interface HostFailure extends Failure {
 /** For this long, an exempt host is inspected at each decision, so that its exemption ends on time. Later the sweeps suffice. */
 const closelyWatchedMs = 60_000;
 
+/** A decision leaves further hosts to the next one, so that a mass failure does not block the event loop. */
+const downMax = 10_000;
+
 /** The doubts that concern this broker, and not a sender. */
 type BrokerDoubt = Exclude<DoubtReason, "sender">;
 
@@ -67,6 +70,7 @@ export class FailingHosts {
   readonly #exempt = new Set<string>();
   /** The doubt about the host that has been suspect for longest. */
   #doubt: { readonly sinceMs: number; readonly reason: BrokerDoubt } | undefined;
+  #hasMore = false;
 
   constructor(deps: FailingHostsDeps, alarmHostsMin: number) {
     this.#deps = deps;
@@ -84,6 +88,11 @@ export class FailingHosts {
     const { sinceMs, reason } = this.#doubt;
     const isCutOff = reason === "isolated" || reason === "cut off";
     return { sinceMs, reason: doubtTexts[reason], isCutOff };
+  }
+
+  /** Whether the last decision has left hosts that are down to the next one. */
+  get hasMore(): boolean {
+    return this.#hasMore;
   }
 
   /** Whether a remote host is late or failing, and not down yet. */
@@ -109,9 +118,11 @@ export class FailingHosts {
     );
     const down = new Set<string>();
     this.#doubt = undefined;
+    this.#hasMore = false;
     this.#failures.forEach((failure, key) => {
       const decision = decideDown(failure, this.#opinionOn(key, failure), view);
-      if (decision === "down") down.add(key);
+      if (decision === "down" && down.size >= downMax && !isForced) this.#hasMore = true;
+      else if (decision === "down") down.add(key);
       else if (decision !== "sender" && failure.sinceMs < (this.#doubt?.sinceMs ?? Number.POSITIVE_INFINITY))
         this.#doubt = { sinceMs: failure.sinceMs, reason: decision };
     });

@@ -559,7 +559,7 @@ export class HostMonitor {
 
   #armScan(): void {
     this.#scanTimer = this.#deps.clock.setTimeout(() => {
-      if (this.#observe() && this.#reports.scan()) this.#judge(false);
+      if (this.#observe() && (this.#reports.scan() || this.#failing.hasMore)) this.#judge(false);
       this.#armScan();
     }, this.#reports.scanMs);
   }

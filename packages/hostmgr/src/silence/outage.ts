@@ -39,7 +39,9 @@ export function outagesOf(hosts: Iterable<Host>): readonly Outage[] {
   return events.map((event, index) => ({
     sinceMs: event[0]!.sinceMs,
     hosts: event.map(({ key }) => key).sort(),
-    ...(event.length === 1 || index >= explainedMax ? { common: "" } : commonTrait(event, all)),
+    ...(event.length === 1 || event.length > all.length * traitShareMax || index >= explainedMax
+      ? { common: "" }
+      : commonTrait(event, all)),
   }));
 }
 
