@@ -139,20 +139,10 @@ export class SenderLog {
     const first = own ?? hints[0] ?? this.#named.get(sender);
     if (first?.channel === undefined) return undefined;
     const all = withWitnesses([first, ...hints]);
-    const channels = [
-      first.channel,
-      ...(first.previous?.name === first.channel.name ? [first.previous] : []),
-    ];
     const nowMs = monotonicNow();
-    const latestOf = <Item>(items: readonly Item[], timeOf: (item: Item) => number): number =>
-      items.reduce((latest, item) => Math.max(latest, timeOf(item)), never);
-    const sources = [...all, ...channels];
-    const lagOf = ({ arrivalMs, dueMs }: Route): number => arrivalMs - dueMs;
-    const [lagging] = all
-      .filter(
-        (route) => route.arrivalMs >= nowMs - 2 * intervalMs && lagOf(route) >= lagIntervalsMin * intervalMs,
-      )
-      .sort((a, b) => lagOf(b) - lagOf(a));
+    const { arrivalMs, dueMs, timestampMs, resumedMs, lagging } = latestOf(all, nowMs, intervalMs);
+    const { channel } = first;
+    const previous = first.previous?.name === channel.name ? first.previous : channel;
     return {
       sender: senderNameOf(first),
       witnesses: all
@@ -161,16 +151,44 @@ export class SenderLog {
         .slice(0, namedMax)
         .map(({ hostId }) => hostId),
       isGuess: own === undefined && hints.length === 0,
-      quietMs: nowMs - latestOf(sources, ({ arrivalMs }) => arrivalMs),
-      aheadMs: nowMs - latestOf(sources, ({ dueMs }) => dueMs),
+      quietMs: nowMs - Math.max(arrivalMs, channel.arrivalMs, previous.arrivalMs),
+      aheadMs: nowMs - Math.max(dueMs, channel.dueMs, previous.dueMs),
       laggingMs: lagging === undefined ? 0 : nowMs - lagging.dueMs,
       ownMs: own === undefined || own.aliveMs === never ? undefined : nowMs - own.aliveMs,
-      newestMs: now() - latestOf(all, ({ timestampMs }) => timestampMs),
+      newestMs: now() - timestampMs,
       // A broker that gets only some of the requests cannot rule out a gap.
-      resumedMs:
-        first.usualStepMs > gapSteps * intervalMs ? 0 : nowMs - latestOf(all, ({ resumedMs }) => resumedMs),
+      resumedMs: first.usualStepMs > gapSteps * intervalMs ? 0 : nowMs - resumedMs,
     };
   }
+}
+
+/** The latest times of some routes, and the one that has recently lagged most. */
+interface Latest extends Pick<Route, "arrivalMs" | "dueMs" | "timestampMs" | "resumedMs"> {
+  lagging: Route | undefined;
+}
+
+function latestOf(routes: readonly Route[], nowMs: number, intervalMs: number): Latest {
+  const latest: Latest = {
+    arrivalMs: never,
+    dueMs: never,
+    timestampMs: never,
+    resumedMs: never,
+    lagging: undefined,
+  };
+  let lagMsMax = never;
+  for (const route of routes) {
+    const { arrivalMs, dueMs } = route;
+    latest.arrivalMs = Math.max(latest.arrivalMs, arrivalMs);
+    latest.dueMs = Math.max(latest.dueMs, dueMs);
+    latest.timestampMs = Math.max(latest.timestampMs, route.timestampMs);
+    latest.resumedMs = Math.max(latest.resumedMs, route.resumedMs);
+    const lagMs = arrivalMs - dueMs;
+    if (arrivalMs >= nowMs - 2 * intervalMs && lagMs >= lagIntervalsMin * intervalMs && lagMs > lagMsMax) {
+      lagMsMax = lagMs;
+      latest.lagging = route;
+    }
+  }
+  return latest;
 }
 
 /** Adds the witnesses of some hosts, and theirs while there are few, because a single request may have only a few hosts. */
