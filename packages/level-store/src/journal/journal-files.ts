@@ -13,6 +13,7 @@ const marksName = "HIGHWATER";
  * third as much as extending a file.
  */
 export class JournalFiles implements Journals {
+  readonly durability = "fsync";
   readonly marks: MarkFile;
   readonly #marks: FileHandle;
   readonly #path: string;

@@ -232,6 +232,7 @@ export class Contents {
     this.writer = new Writer({
       ...options,
       ...shared,
+      durability: files.durability,
       flusher: this.#flusher,
       resumption,
       retirer: this.retirer,

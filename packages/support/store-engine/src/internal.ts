@@ -5,6 +5,8 @@
  */
 
 export type { Backend, Reserve, ReserveDeps, Storage, VerifyDeps } from "./backend.ts";
+export { type BlobParts, BlobServer } from "./blobs/blob-server.ts";
+export { type BlobAddress, type Blobs, fileOfRanges, type ReadableFile } from "./blobs/blobs.ts";
 export { FolderBlobs } from "./blobs/folder-blobs.ts";
 export { chunkRecords } from "./chunks/chunk-records.ts";
 export { storedChunk } from "./chunks/stored-chunk.ts";
@@ -12,7 +14,15 @@ export { Contents } from "./contents.ts";
 export type { LevelStoreLogger } from "./contents-keeper.ts";
 export type { Loss } from "./database/damage.ts";
 export { describeLoss } from "./database/damage.ts";
-export type { Database, Entry, KeyRange, Operation, ScanOptions, Snapshot } from "./database/database.ts";
+export type {
+  Database,
+  Entry,
+  KeyRange,
+  Operation,
+  ScanOptions,
+  Snapshot,
+  StorageLosses,
+} from "./database/database.ts";
 export {
   endOfSpace,
   equalBytes,
@@ -24,6 +34,7 @@ export {
 } from "./database/key.ts";
 export { jsonOfPayload, jsonPayload, sealed, unseal } from "./database/record.ts";
 export { formatVersion } from "./database/version.ts";
+export type { EngineStoreDeps } from "./engine-store.ts";
 export { EngineStore } from "./engine-store.ts";
 export { codeOfSystemError, diskFailure } from "./failure.ts";
 export type { ClosedGeneration } from "./head/closed-generation.ts";

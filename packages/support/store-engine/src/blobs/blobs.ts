@@ -24,8 +24,14 @@ export interface WorkerBlobs extends BlobReader {
 }
 
 /** Tells a worker thread how to reach blobs. */
-export interface BlobAddress {
-  readonly folder: string;
+export type BlobAddress = { readonly folder: string } | ServerAddress;
+
+/** The address of a `BlobServer`. */
+export interface ServerAddress {
+  readonly channel: string;
+  readonly partBytes: number;
+  /** Shared memory. Its only element is not 0 once the server has closed. */
+  readonly closed: Int32Array;
 }
 
 /** The blobs of a store, in the thread that has opened it. */
@@ -42,4 +48,16 @@ export interface Blobs extends BlobReader {
   /** Does nothing if the blob is missing. */
   remove(name: string): Promise<void>;
   freeBytes(): Promise<number>;
+}
+
+/** Makes a file of a function that fetches a range of a blob. */
+export function fileOfRanges(fetch: (position: number, length: number) => Promise<Uint8Array>): ReadableFile {
+  return {
+    async read(bytes, offset, length, position) {
+      const fetched = await fetch(position, length);
+      bytes.set(fetched, offset);
+      return { bytesRead: fetched.length };
+    },
+    [Symbol.asyncDispose]: async () => {},
+  };
 }

@@ -1,3 +1,5 @@
+import type { Durability } from "@mon/store";
+
 /** The bytes of one generation of the journal. */
 export interface JournalFile {
   /** Names the file in messages. */
@@ -23,6 +25,8 @@ export interface MarkFile {
 
 /** The files of a store's journal. */
 export interface Journals {
+  /** What a commit achieves. */
+  readonly durability: Durability;
   /** The files that were found on opening, and those acquired since. */
   readonly all: readonly JournalFile[];
   readonly marks: MarkFile;

@@ -54,7 +54,7 @@ export class SnapshotReader {
       try {
         yield* results;
       } catch (error) {
-        throw failureOf(error, list.blobs.folder);
+        throw failureOf(error, "folder" in list.blobs ? list.blobs.folder : "segments");
       }
     }
     async function* selecting(selector: SampleSelector): AsyncGenerator<HostRuns> {

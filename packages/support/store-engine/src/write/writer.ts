@@ -1,5 +1,5 @@
 import type { SequentialMap } from "@mon/base/internal";
-import type { Fragment, WriteFate } from "@mon/store";
+import type { Durability, Fragment, WriteFate } from "@mon/store";
 import {
   beginsWithInstance,
   type Catalogue,
@@ -29,6 +29,7 @@ export interface WriterDeps {
   readonly hosts: SequentialMap<WriterHost>;
   readonly cache: HostCache;
   readonly journal: Journal;
+  readonly durability: Durability;
   readonly batches: BatchLog;
   readonly flusher: Flusher;
   readonly burst: Burst;
@@ -45,8 +46,6 @@ export interface WriterDeps {
   readonly maxQueuedBytes: number;
 }
 
-const stored = Object.freeze({ status: "stored", durability: "fsync", copies: 1 } satisfies WriteFate);
-
 /** Writes wait for a flush above this many generations. Each reopening after a journal failure can leave one more. */
 const generationsMax = 3;
 /** The most that series definitions may enlarge a generation. Its file is read whole, and positions in it have 32 bits. */
@@ -61,6 +60,7 @@ const fewHosts = 100;
 /** Adds writes to the catalogue and the journal, applies back-pressure, and starts a new generation when one is full or old. */
 export class Writer {
   readonly #deps: WriterDeps;
+  readonly #stored: WriteFate & { readonly status: "stored" };
   /** Resolves when paused writers may resume. */
   #paused: Promise<void> | undefined;
   /** The hosts to which the pause is limited. */
@@ -70,6 +70,7 @@ export class Writer {
 
   constructor(deps: WriterDeps) {
     this.#deps = deps;
+    this.#stored = Object.freeze({ status: "stored", durability: deps.durability, copies: 1 });
   }
 
   /** Pauses all writes, or those that have one of some hosts. @returns a function that resumes them */
@@ -105,7 +106,7 @@ export class Writer {
       ? this.#writeFitting(fragments, write)
       : write(fragments));
     retirer.beginIfGrown();
-    if (catalogue.retired.size > 0 && fates.some((fate) => fate !== stored))
+    if (catalogue.retired.size > 0 && fates.some((fate) => fate !== this.#stored))
       await resumption.writeRefused(fragments, fates, (again) => this.#write(again, true, retry), retry);
     return fates;
   }
@@ -264,12 +265,12 @@ export class Writer {
     try {
       if (!isLimited) {
         host.addUnrecorded(catalogue.observe(fragment).newSeries);
-        return stored;
+        return this.#stored;
       }
       const admission = catalogue.admit(fragment, host.state, isFull);
       host.state = admission.host;
       host.addUnrecorded(admission.newSeries);
-      if (admission.fragment === fragment) return stored;
+      if (admission.fragment === fragment) return this.#stored;
       journal.undo(host);
       if (admission.fragment !== undefined)
         journal.append(host, timestampMs, admission.fragment.bytes, undefined);
@@ -299,14 +300,16 @@ export class Writer {
     journal.appendReferences(host, admitted, found);
     // The catalogue needs only the first timestamp and the last values.
     if (hasColumns(admitted)) catalogue.admitBySeries(lastRowOf(admitted), false);
-    return fragment === given ? stored : this.#limitedFate(admission, isFull);
+    return fragment === given ? this.#stored : this.#limitedFate(admission, isFull);
   }
 
   /** Returns the result for a fragment of which samples were refused. */
   #limitedFate({ fragment, refusedSamples }: Omit<SlotAdmission, "found">, isFull: boolean): WriteFate {
     const reason = isFull ? this.#deps.cache.fullReason : this.#deps.catalogue.limitReason;
     const refused = { refusedSamples, ...(isFull && { memoryReason: reason }) };
-    return fragment === undefined ? { status: "rejected", reason, ...refused } : { ...stored, ...refused };
+    return fragment === undefined
+      ? { status: "rejected", reason, ...refused }
+      : { ...this.#stored, ...refused };
   }
 }
 
