@@ -67,7 +67,7 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
 /** The io packages that other io packages may import, each with its permitted importers. */
 const shared: Readonly<Record<string, readonly string[]>> = {
   "@mon/level-directory": ["@mon/level-store", "@mon/raft-level"],
-  "@mon/store-engine": ["@mon/level-store"],
+  "@mon/store-engine": ["@mon/level-store", "@mon/redis-store"],
 };
 
 /** The built-ins that core may import. All are pure functions. */

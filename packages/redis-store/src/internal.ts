@@ -6,6 +6,7 @@
 
 export { checkServers } from "./check-servers.ts";
 export type { CleanResult } from "./clean/cleaner.ts";
+export { RedisEngineStore } from "./engine/redis-engine-store.ts";
 export { queuePartitions } from "./keys/key-space.ts";
 export type { QueuedReports, QueueStats } from "./queue/report-queue.ts";
 export type { CacheUse } from "./read/lru-cache.ts";

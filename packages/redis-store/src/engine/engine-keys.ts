@@ -1,0 +1,51 @@
+import { KeySpace } from "../keys/key-space.ts";
+
+/** The hash tag of all keys that describe the store. They share a slot, so that they change and fail over together. */
+export const manifestTag = "m";
+
+/** The number of hashes over which the values of records are spread, so that no key gets very large. */
+const recordHashes = 16;
+
+/** Builds the names of the engine's keys. Each journal and each blob has a hash tag, and so a slot, of its own. */
+export class EngineKeys {
+  /** Hash: the current opening of the store, its number of batches, and its high-water marks. */
+  readonly manifest: string;
+  /** Set: the ids of the journals. */
+  readonly journals: string;
+  /** Hash: the size of each blob, by name. */
+  readonly blobs: string;
+  /** A sorted set with the keys of all records, followed by the hashes with their values. */
+  readonly records: readonly string[];
+  readonly #prefix: string;
+
+  /** @throws {RangeError} if the prefix is invalid */
+  constructor(prefix: string) {
+    this.#prefix = new KeySpace(prefix).prefix;
+    const named = (name: string): string => `${prefix}:${name}:{${manifestTag}}`;
+    this.manifest = named("manifest");
+    this.journals = named("journals");
+    this.blobs = named("blobs");
+    const values = Array.from({ length: recordHashes }, (_, hash) => `${named("records")}:${hash}`);
+    this.records = [named("records"), ...values];
+  }
+
+  /** List: the end of a journal, while its writer may append. */
+  openJournal(id: string): string {
+    return `${this.#prefix}:journal:{${id}}`;
+  }
+
+  /** List: the end of a journal that takes no more records. */
+  sealedJournal(id: string): string {
+    return `${this.openJournal(id)}:sealed`;
+  }
+
+  /** List: an earlier part of a journal. */
+  journalPart(id: string, part: number): string {
+    return `${this.openJournal(id)}:${part}`;
+  }
+
+  /** String: a part of a blob. */
+  blobPart(name: string, part: number): string {
+    return `${this.#prefix}:blob:{${name}}:${part}`;
+  }
+}

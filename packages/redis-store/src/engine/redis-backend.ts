@@ -1,0 +1,81 @@
+import type { VerifyResult } from "@mon/store/internal";
+import { type Backend, type Storage, type VerifyDeps, verifySegments } from "@mon/store-engine/internal";
+import type { ServersOptions } from "../options.ts";
+import { openServers } from "../servers/redis-servers.ts";
+import type { Servers } from "../servers/servers.ts";
+import { BinaryCommands } from "./binary-commands.ts";
+import { EngineKeys } from "./engine-keys.ts";
+import { Manifest, manifestScripts, type StoreAccess } from "./manifest.ts";
+import { RedisBlobs } from "./redis-blobs.ts";
+import { journalScripts, RedisJournals } from "./redis-journals.ts";
+import { RedisRecords, recordScripts } from "./redis-records.ts";
+
+export interface RedisBackendDeps {
+  readonly servers: ServersOptions;
+  readonly now: () => number;
+  /** The prefix of all keys. Default `monitor`. */
+  readonly prefix?: string;
+  /** The number of servers, primary included, that must have a write. Default 1. */
+  readonly copies?: number;
+}
+
+/** What outlasts the openings of a store. */
+interface Connected extends StoreAccess {
+  readonly servers: Servers;
+  readonly blobs: RedisBlobs;
+}
+
+/** Keeps the journals, blobs and records of the storage engine in Redis. */
+export class RedisBackend implements Backend {
+  readonly location: string;
+  readonly #deps: RedisBackendDeps;
+  readonly #keys: EngineKeys;
+  #connected: Connected | undefined;
+
+  /** @throws {RangeError} if the prefix is invalid */
+  constructor(deps: RedisBackendDeps) {
+    const { prefix = "monitor" } = deps;
+    this.location = `the keys ${prefix}:* in Redis`;
+    this.#deps = deps;
+    this.#keys = new EngineKeys(prefix);
+  }
+
+  async open(): Promise<Storage> {
+    this.#connected ??= await this.#connect();
+    const connected = this.#connected;
+    const database = new RedisRecords(connected, await connected.manifest.claim());
+    return { database, journals: await RedisJournals.open(connected), blobs: connected.blobs };
+  }
+
+  async #connect(): Promise<Connected> {
+    const { now, copies = 1 } = this.#deps;
+    const scripts = [...manifestScripts, ...recordScripts, ...journalScripts];
+    const servers = await openServers(this.#deps.servers, { scripts, now });
+    const commands = new BinaryCommands(servers, copies);
+    const access = { commands, keys: this.#keys, manifest: new Manifest(commands, this.#keys) };
+    return { ...access, servers, blobs: new RedisBlobs(access, now) };
+  }
+
+  async assertCanOpen(): Promise<void> {
+    await this.#connected?.manifest.probe();
+  }
+
+  /** Counts only the segments. */
+  async bytes(): Promise<number> {
+    return this.#connected?.blobs.bytes ?? 0;
+  }
+
+  verify({ contents, pace }: VerifyDeps): Promise<VerifyResult> {
+    return verifySegments(contents, pace);
+  }
+
+  createReserve(): undefined {
+    return undefined;
+  }
+
+  /** Disconnects. Idempotent. */
+  async close(): Promise<void> {
+    this.#connected?.blobs.close();
+    await this.#connected?.servers.close();
+  }
+}

@@ -1,0 +1,45 @@
+import { StoreError } from "@mon/store";
+import type { CompleteStore } from "@mon/store/internal";
+import { EngineStore, type EngineStoreDeps } from "@mon/store-engine/internal";
+import { RedisBackend, type RedisBackendDeps } from "./redis-backend.ts";
+
+export interface RedisEngineStoreDeps extends EngineStoreDeps, RedisBackendDeps {}
+
+/**
+ * The embedded store's engine with its data in Redis. It is not part of the API, and its keys may change, because it cannot replace
+ * `RedisStore` yet: only the process that opened it last may use it, and no key expires.
+ */
+export class RedisEngineStore extends EngineStore implements CompleteStore {
+  readonly kind = "redis";
+  readonly durability = "memory";
+  readonly #backend: RedisBackend;
+
+  /** @throws {RangeError} when an option is out of range */
+  constructor(deps: RedisEngineStoreDeps) {
+    const backend = new RedisBackend(deps);
+    super(deps, backend);
+    this.#backend = backend;
+  }
+
+  override async open(): Promise<void> {
+    try {
+      await super.open();
+    } catch (error) {
+      // A second call is refused with this code, and must not disconnect the first.
+      if (!(error instanceof StoreError && error.code === "STORE_NOT_OPEN")) await this.#backend.close();
+      throw error;
+    }
+  }
+
+  override async close(): Promise<void> {
+    await super.close();
+    await this.#backend.close();
+  }
+
+  /** Pieces are stored as chunks, whose readers need snapshots of the records. */
+  override addPieces(): Promise<void> {
+    return Promise.reject(
+      new StoreError("STORE_UNUSABLE", "a store in Redis takes no pieces of other stores"),
+    );
+  }
+}

@@ -1,0 +1,3 @@
+import { engineConformance } from "./support/engine-conformance.ts";
+
+engineConformance("cluster");
