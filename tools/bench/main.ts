@@ -7,6 +7,7 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
   commands: { script: "./commands/main.ts", about: "the time of each command, HTTP route and page" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },
   console: { script: "../../apps/dashboard/bench/main.ts", about: "the console with 10,000 hosts" },
+  engine: { script: "./engine/main.ts", about: "the storage engine in Redis, beside the embedded store" },
   healing: {
     script: "./healing/main.ts",
     about: "how long a cluster takes to replace a dead broker's copies",

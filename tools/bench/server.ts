@@ -32,6 +32,7 @@ export interface BrokerStart {
   readonly script?: string | undefined;
   readonly nodeFlags?: readonly string[];
   readonly args?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
   /** The data directory of a broker that will be restarted. By default, a temporary one is removed on disposal. */
   readonly dataDir?: string;
   /** Whether the delay of its event loop can be read. */
@@ -119,7 +120,7 @@ export async function startBroker(start: BrokerStart = {}): Promise<RunningBroke
         args: ["--data-dir", dataDir, "--grpc-port", "0", "--http-port", "0", ...args],
         // The installed command has the same flags and environment.
         nodeFlags: [...brokerFlags(), ...nodeFlags, ...(hasLoopDelay ? ["--import", loopDelayPreload] : [])],
-        env: allocatorSettingsFor(),
+        env: { ...allocatorSettingsFor(), ...start.env },
       }),
     async (child) => ({
       pid: child.pid,

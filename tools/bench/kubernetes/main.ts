@@ -1,4 +1,5 @@
 /** `npm run bench -- kubernetes`: a simulated Kubernetes cluster in mon and in VictoriaMetrics or Prometheus. */
+
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
@@ -11,10 +12,9 @@ import { integerOption, UsageError } from "../options.ts";
 import { redisContender, startRedisIn } from "../queries/fleet/redis.ts";
 import { describePrometheus, startMon } from "../queries/servers.ts";
 import { describeVictoriaMetrics } from "../victoria-metrics.ts";
-import { measure, type Rule, type Run } from "./measure.ts";
+import { measure, type Run } from "./measure.ts";
 import { renderKubernetes } from "./page.ts";
-
-const defaultRules = "../shared/configs/kubernetes/expressions.json";
+import { defaultRules, readRules } from "./rules.ts";
 
 const help = `Sends the samples of a simulated Kubernetes cluster, whose pods come and go, to mon and to a peer. It then asks both for twelve
 dashboard queries and for the expressions of kube-prometheus's rules, and measures time, CPU time and memory. It fails when a request
@@ -82,7 +82,7 @@ async function main(): Promise<void> {
     endedGenerations: integerOption("ended", values.ended, 0),
     waits: values.wait,
     rounds: integerOption("rounds", values.rounds, 2),
-    rules: readRules(),
+    rules: readRules(values.rules),
     comparesResults: isPrometheus,
   };
   if (values.ended !== "0" && run.churnPercent === 0)
@@ -117,22 +117,4 @@ async function main(): Promise<void> {
     ),
     `# A Kubernetes cluster${redis ? " in Redis" : ""}\n\nWritten by \`${command}\`.\n\n${page}\n`,
   );
-}
-
-function readRules(): Rule[] | undefined {
-  const file =
-    values.rules === undefined
-      ? path.resolve(root, defaultRules)
-      : path.resolve(process.env.INIT_CWD ?? "", values.rules);
-  if (!fs.existsSync(file)) {
-    console.error(`skipping the rule expressions: ${file} does not exist; name their file with --rules`);
-    return undefined;
-  }
-  const rules: unknown = JSON.parse(fs.readFileSync(file, "utf8"));
-  if (
-    Array.isArray(rules) &&
-    rules.every((rule) => typeof rule?.name === "string" && typeof rule.expr === "string")
-  )
-    return rules;
-  throw new UsageError(`--rules: ${file} is not a list of objects with a name and an expr`);
 }

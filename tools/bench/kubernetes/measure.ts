@@ -40,6 +40,8 @@ export interface QueryCost {
   /** The median time and the mean CPU time of the later rounds. */
   readonly medianMs: Pair;
   readonly cpuSeconds: Pair;
+  /** The CPU time of all rounds together. */
+  readonly allCpuSeconds: Pair;
 }
 
 export interface Results {
@@ -142,6 +144,7 @@ export async function measure(
       firstMs: both(rounds[0]!, ({ ms }) => ms),
       medianMs: both(later, (replies) => percentile(Float64Array.from(replies, ({ ms }) => ms).sort(), 0.5)),
       cpuSeconds: both(later, (replies) => totalCpu(replies) / replies.length),
+      allCpuSeconds: both(bySide(rounds), totalCpu),
     });
   }
 

@@ -77,12 +77,12 @@ export interface MonServer extends QueryServer {
 export async function startMon(
   folder: string,
   settings: readonly string[],
-  { args = [], logged, script }: Pick<BrokerStart, "args" | "logged" | "script"> = {},
+  { args = [], logged, ...start }: Omit<BrokerStart, "dataDir" | "hasLoopDelay"> = {},
 ): Promise<MonServer> {
   const { promise: port, resolve } = Promise.withResolvers<number>();
   const verification = Promise.withResolvers<string>();
   const broker = await startBroker({
-    script,
+    ...start,
     dataDir: folder,
     args: [...args, ...settings.flatMap((setting) => ["--set", setting])],
     logged: (line) => {

@@ -5,7 +5,7 @@ import type { FleetResults, FleetRun } from "../../bench/queries/fleet/run.ts";
 
 test("the costs of loading are medians of all runs", () => {
   const fleet = { hosts: 8, scrapes: 120, intervalMs: 60_000, endMs: 1_800_000_000_000, prefix: "" };
-  const timing = { firstMs: 1, medianMs: 1, difference: { different: 0, values: 1 } };
+  const timing = { firstMs: 1, medianMs: 1, cpuSeconds: 1, difference: { different: 0, values: 1 } };
   const timings = questionsOf(fleet).map(() => [timing, timing]);
   const cost = (cpuSeconds: number) => ({ cpuSeconds, residentBytesMax: 1, diskBytes: 1 });
   const results = [90, 20, 30].map((n): FleetResults => {

@@ -28,7 +28,7 @@ it("failed, partial and different responses are problems", () => {
 
 it("the mean and the worst leave out the broad query, and missing rules have no row", () => {
   const query = (name: string, ms: number) =>
-    ({ name, firstMs: [70, 10], medianMs: [ms, 10], cpuSeconds: [5, 1] }) as const;
+    ({ name, firstMs: [70, 10], medianMs: [ms, 10], cpuSeconds: [5, 1], allCpuSeconds: [20, 4] }) as const;
   const pair = [3, 1] as const;
   const page = renderKubernetes(
     { ...cluster, hours: 1, liveMinutes: 1, rounds: 2, rules: undefined, comparesResults: false },

@@ -8,7 +8,12 @@ it("the histories have their full size", () => {
 });
 
 it("the page compares each figure with that of VictoriaMetrics", () => {
-  const timing = (medianMs: number) => ({ medianMs, firstMs: 0, difference: { values: 1, different: 0 } });
+  const timing = (medianMs: number) => ({
+    medianMs,
+    firstMs: 0,
+    cpuSeconds: 0,
+    difference: { values: 1, different: 0 },
+  });
   const loads = [30, 10].map((cpuSeconds) => ({
     cpuSeconds,
     residentBytesMax: 1,

@@ -42,7 +42,7 @@ export function redisContender(
   };
 }
 
-async function memoryOf(port: number): Promise<RedisMemory> {
+export async function memoryOf(port: number): Promise<RedisMemory> {
   const client = new Redis({ host: "127.0.0.1", port });
   const info = await client.info("memory").finally(() => client.disconnect());
   const field = (name: string): number => Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)![1]);

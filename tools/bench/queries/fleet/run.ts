@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { memoryBytes } from "../../cpu-time.ts";
+import { cpuSeconds, memoryBytes } from "../../cpu-time.ts";
 import { cpuSecondsUntilIdle } from "../../idle.ts";
 import { percentile } from "../../percentile.ts";
 import type { QueryServer } from "../servers.ts";
@@ -46,6 +46,8 @@ export interface FleetRun {
   readonly unrelatedCopies: number;
   readonly rounds: number;
   readonly contenders: readonly Contender[];
+  /** Whether the servers are loaded at the same time, so that other load on the machine affects them alike. */
+  readonly loadsTogether?: boolean;
   readonly progress: (text: string) => void;
 }
 
@@ -60,6 +62,8 @@ export interface LoadCost {
 export interface Timing {
   readonly firstMs: number;
   readonly medianMs: number;
+  /** The CPU time of all rounds together. */
+  readonly cpuSeconds: number;
   readonly difference: Difference;
 }
 
@@ -158,15 +162,17 @@ async function prepareQuestions({ fleet, contenders, rounds, progress }: FleetRu
 }
 
 async function loadAndAsk(
-  { fleet, unrelatedCopies, contenders, progress }: FleetRun,
+  { fleet, unrelatedCopies, contenders, loadsTogether = false, progress }: FleetRun,
   ask: Ask,
 ): Promise<LoadResults> {
   await using stack = new AsyncDisposableStack();
   const servers = await startAll(contenders, stack);
-  for (const [i, server] of servers.entries()) {
+  const loadOne = (server: QueryServer, i: number) => {
     progress(`loading ${contenders[i]!.name}`);
-    await load(urlOf(server), fleet, unrelatedCopies);
-  }
+    return load(urlOf(server), fleet, unrelatedCopies);
+  };
+  if (loadsTogether) await Promise.all(servers.map(loadOne));
+  else for (const [i, server] of servers.entries()) await loadOne(server, i);
   progress("waiting until merging has ended");
   const costs = await Promise.all(servers.map((server, i) => loadCost(server, contenders[i]!.folder)));
   const redisMemory = await contenders[0]!.redisMemory?.();
@@ -190,15 +196,22 @@ export interface Visit extends Pick<Question, "requests">, Pick<Contender, "tole
 
 /** Each round visits the servers in turn, so that a change of the machine's speed affects all of them alike. */
 export async function timeInTurns(visits: readonly Visit[], rounds: number): Promise<Timing[]> {
-  const records = visits.map((visit) => ({ ...visit, timesMs: [] as number[], bodies: [] as string[] }));
+  const records = visits.map((visit) => ({
+    ...visit,
+    timesMs: [] as number[],
+    cpu: { seconds: 0 },
+    bodies: [] as string[],
+  }));
   for (let round = 0; round < rounds; round++) {
-    for (const { server, requests, timesMs, bodies } of records) {
+    for (const { server, requests, timesMs, cpu, bodies } of records) {
+      const cpuBefore = cpuSecondsOf(server);
       const startMs = performance.now();
       for (const [at, request] of requests.entries()) bodies[at] = await get(urlOf(server) + pathOf(request));
       timesMs.push(performance.now() - startMs);
+      cpu.seconds += cpuSecondsOf(server) - cpuBefore;
     }
   }
-  return records.map(({ references, tolerance, timesMs, bodies }) => {
+  return records.map(({ references, tolerance, timesMs, cpu, bodies }) => {
     const parts = bodies.map((body, at) => differenceOf(references[at]!, valuesOfResponse(body), tolerance));
     const sum = (field: keyof Difference): number => parts.reduce((total, part) => total + part[field], 0);
     return {
@@ -207,9 +220,14 @@ export async function timeInTurns(visits: readonly Visit[], rounds: number): Pro
         timesMs.toSorted((a, b) => a - b),
         0.5,
       ),
+      cpuSeconds: cpu.seconds,
       difference: { values: sum("values"), different: sum("different") },
     };
   });
+}
+
+function cpuSecondsOf({ pid, otherPids = [] }: QueryServer): number {
+  return [pid, ...otherPids].reduce((sum, one) => sum + cpuSeconds(one), 0);
 }
 
 /** Waits until a server has ended its background work, and returns what it has used since its start. */
