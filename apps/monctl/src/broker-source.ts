@@ -6,6 +6,7 @@ import type { Matcher } from "@mon/store";
 import { type Broker, eachMessageWithin } from "./broker.ts";
 import type { Context } from "./context.ts";
 import { exportedHistograms } from "./exported-histograms.ts";
+import { ofHistograms } from "./matchers.ts";
 import { SeriesCollector } from "./series-collector.ts";
 
 const matchTypes: Readonly<Record<Matcher["type"], MatchType>> = {
@@ -37,7 +38,7 @@ export class BrokerSource implements SeriesSource {
         ...range,
       };
       const { metrics } = await this.#broker.query.listMetrics(
-        { matchers: request.matchers },
+        { matchers: [...request.matchers, ofHistograms] },
         this.#broker.call,
       );
       hasHistograms ||= metrics.some(({ hasNativeHistograms }) => hasNativeHistograms);

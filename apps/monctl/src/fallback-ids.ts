@@ -16,7 +16,11 @@ export async function fallbackIdsOf(broker: Broker, ids: readonly string[]): Pro
   const found = new Set<string>();
   if (ids.length === 0) return found;
   const wanted = new Set(ids);
-  const request = { hosts: ids.length > hostsPerRequest ? [] : [...ids], matchers: unnamed };
+  const request = {
+    hosts: ids.length > hostsPerRequest ? [] : [...ids],
+    matchers: unnamed,
+    pageSize: hostsPerRequest,
+  };
   for await (const page of eachPage((pageToken) =>
     broker.query.queryLatest({ ...request, pageToken }, broker.call),
   )) {

@@ -11,6 +11,6 @@ export function jsonInteger(value: bigint): number | string {
 
 /** Returns the lower-case name of a protobuf enum value: `DURABILITY_FSYNC` becomes `fsync`. */
 export function enumWord(names: Readonly<Record<string, number>>, value: number): string {
-  const name = Object.keys(names).find((key) => names[key] === value);
-  return name === undefined ? String(value) : name.toLowerCase();
+  for (const name in names) if (names[name] === value) return name.toLowerCase();
+  return String(value);
 }

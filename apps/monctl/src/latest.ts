@@ -47,13 +47,18 @@ export function latestView(
   missing: readonly string[],
   nowMs: number,
 ): View {
-  const documents = rows.map(sampleDocument);
   const notes = rows.length === 0 ? ["no series matches"] : [];
   if (partial) notes.push(`the answer is partial: ${printable(missing.join("; ")) || "data is missing"}`);
   return {
-    document: { values: documents, partial, missing },
-    rows: documents,
-    ids: rows.map(({ host, name, labels }) => formatHostSeries(host, name, labels)),
+    get document() {
+      return { values: this.rows, partial, missing };
+    },
+    get rows() {
+      return rows.map(sampleDocument);
+    },
+    get ids() {
+      return rows.map(({ host, name, labels }) => formatHostSeries(host, name, labels));
+    },
     notes,
     csv: (headers) => (headers ? sampleCsvHeader : "") + rows.map(sampleCsv).join(""),
     table: ({ headers, style }) =>

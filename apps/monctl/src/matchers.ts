@@ -1,4 +1,5 @@
 import { MatchType } from "@mon/proto";
+import { partLabel } from "@mon/store/internal";
 import { type MatchOperator, parseSelector } from "./selector.ts";
 
 /** The fields of a request that select series. */
@@ -7,6 +8,13 @@ export interface SeriesChoice {
   name: string;
   matchers: { label: string; type: MatchType; value: string }[];
 }
+
+/** Narrows a list of metrics to native histograms. Without it, a cluster lists all the chosen series. */
+export const ofHistograms: SeriesChoice["matchers"][number] = {
+  label: partLabel,
+  type: MatchType.NOT_EQUAL,
+  value: "",
+};
 
 const types: Readonly<Record<MatchOperator, MatchType>> = {
   "=": MatchType.EQUAL,

@@ -3,7 +3,7 @@ import { closestNames } from "@mon/base/internal";
 import { MatchType, type Metric } from "@mon/proto";
 import type { Context } from "./context.ts";
 import { MonctlError } from "./errors.ts";
-import type { SeriesChoice } from "./matchers.ts";
+import { ofHistograms, type SeriesChoice } from "./matchers.ts";
 import { parseSelector } from "./selector.ts";
 import { printable } from "./text.ts";
 import type { View } from "./view.ts";
@@ -49,7 +49,10 @@ export async function chosenHistograms(
   hosts: string[],
 ): Promise<string[]> {
   const named = choice.name === "" ? [] : [{ label: "__name__", type: MatchType.EQUAL, value: choice.name }];
-  const metrics = await knownMetrics(context, { hosts, matchers: [...named, ...choice.matchers] });
+  const metrics = await knownMetrics(context, {
+    hosts,
+    matchers: [...named, ...choice.matchers, ofHistograms],
+  });
   return metrics.filter(({ hasNativeHistograms }) => hasNativeHistograms).map(({ name }) => name);
 }
 

@@ -19,6 +19,7 @@ export function quote(text: string): string {
  * Ambiguous characters count as one. O(length).
  */
 export function displayWidth(text: string): number {
+  if (!beyondLatin1.test(text)) return text.length;
   let width = 0;
   for (const char of text) {
     if (wide.test(char)) width += 2;
@@ -36,6 +37,7 @@ const escapes: ReadonlyMap<string, string> = new Map([
   ["\r", "\\r"],
   ["\t", "\\t"],
 ]);
+const beyondLatin1 = /[\u0100-\uffff]/;
 const combining = /\p{Mn}|\p{Me}|\u200b|\u200d|\ufe0f/u;
 const wide =
   /[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1f64f}\u{1f900}-\u{1f9ff}\u{20000}-\u{3fffd}]/u;

@@ -1,7 +1,7 @@
 import type { Style } from "./output.ts";
 import type { Settings } from "./settings.ts";
 
-/** The result of a command, in every output format. */
+/** The result of a command, in every output format. A large one has getters, so that only the chosen format is computed. */
 export interface View {
   /** The document that `--json` prints. */
   document: unknown;

@@ -225,13 +225,18 @@ function hostsView(
   notes: readonly string[],
   layout: Layout,
 ): View {
-  const rows = hosts.map((host) => hostDocument(host, layout));
   const figures = layout.hasResources ? resourceNames.map((name) => name.toUpperCase()) : [];
   const titles = ["HOST", "STATE", ...figures, "SINCE", "LAST SEEN", "SERIES", "AGENT", "WHY"];
   return {
-    document: { hosts: rows, hostsTotal: jsonInteger(total) },
-    rows,
-    ids: hosts.map(({ key }) => printable(key)),
+    get document() {
+      return { hosts: this.rows, hostsTotal: jsonInteger(total) };
+    },
+    get rows() {
+      return hosts.map((host) => hostDocument(host, layout));
+    },
+    get ids() {
+      return hosts.map(({ key }) => printable(key));
+    },
     notes,
     table: ({ headers, style }) =>
       formatTable(
