@@ -157,6 +157,10 @@ export class GenerationIndex {
     return this.#rows.get(row, ofRow.end);
   }
 
+  hasColumns(entry: number): boolean {
+    return this.entries.places[placeNumbers * entry + 3] === withColumns;
+  }
+
   /** Returns a new object for a row of a link. @param list - becomes `Row.list` */
   rowAt(link: number, row: number, list: number): Row {
     const entry = this.entryOf(row);

@@ -22,9 +22,6 @@ export class SelectedHost implements HostInHead {
   readonly #index: GenerationIndex;
   readonly #entries: number;
   readonly #slabs: SampleSlabs;
-  /** A reader asks for the kinds and the samples of the same range, one right after the other. The second call takes these. */
-  #rows: readonly Row[] | undefined;
-  #rangeOfRows: TimeRange | undefined;
 
   /** @param entries - only the entries below this count are read */
   constructor(
@@ -46,15 +43,28 @@ export class SelectedHost implements HostInHead {
     return this.#selection.hasMixedKinds;
   }
 
+  /** Looks at the rows of each list from the last, until all its series are found. One scrape is usually enough. */
   kinds(range: TimeRange): (Kind | undefined)[] {
-    const { lists } = this.#selection;
-    const all = this.#index.lists.series;
+    const index = this.#index;
+    const { lists, hasMixedKinds } = this.#selection;
+    const all = index.lists.series;
     const kinds = new Array<Kind | undefined>(this.series.length);
-    for (const { list, first, end } of this.#rowsOnce(range)) {
-      const { places, series } = lists[list]!;
-      for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++) {
-        const { kind } = all[places[i]!]!;
-        if (kind <= (kinds[series[i]!] ?? kind)) kinds[series[i]!] = kind;
+    for (let list = 0; list < lists.length; list++) {
+      const { link, places, series } = lists[list]!;
+      let left = hasMixedKinds ? Number.POSITIVE_INFINITY : places.length;
+      for (
+        let number = index.lastRowOf(link);
+        number !== none && left > 0;
+        number = index.previousRow(number)
+      ) {
+        const row = this.#rowIn(range, list, number);
+        if (row === undefined) continue;
+        for (let i = firstFrom(places, row.first); i < places.length && places[i]! < row.end; i++) {
+          const { kind } = all[places[i]!]!;
+          const known = kinds[series[i]!];
+          if (known === undefined) left--;
+          if (known === undefined || kind < known) kinds[series[i]!] = kind;
+        }
       }
     }
     return kinds;
@@ -71,13 +81,7 @@ export class SelectedHost implements HostInHead {
 
   /** Like {@link samples}, without an object for each series. @param scratch - is overwritten if it is large enough */
   gather(range: TimeRange, scratch?: SampleMemory): GatheredSamples {
-    return gatherSamples(
-      this.#rowsOnce(range),
-      this.#index.lists.flags,
-      this.#selection,
-      scratch,
-      this.#slabs,
-    );
+    return gatherSamples(this.#rowsIn(range), this.#index.lists.flags, this.#selection, scratch, this.#slabs);
   }
 
   /**
@@ -112,37 +116,21 @@ export class SelectedHost implements HostInHead {
     return [...starts].sort((a, b) => a - b).map((startMs) => ({ startMs, endMs: blockEnd(startMs) }));
   }
 
-  #rowsOnce(range: TimeRange): readonly Row[] {
-    const known = this.#rangeOfRows === range ? this.#rows : undefined;
-    const rows = known ?? this.#rowsIn(range);
-    this.#rows = known === undefined ? rows : undefined;
-    this.#rangeOfRows = range;
-    return rows;
-  }
-
   /** Returns the rows that have selected series in a range. Those of each series ascend by their first timestamp there. */
-  #rowsIn({ startMs, endMs }: TimeRange): Row[] {
+  #rowsIn(range: TimeRange): Row[] {
     const index = this.#index;
     const { lists, hasRepeats } = this.#selection;
-    const { timestampsMs } = index.entries;
     const found: Row[] = [];
     let isSorted = true;
     for (let list = 0; list < lists.length; list++) {
-      const { link, places } = lists[list]!;
-      let laterMs = hasRepeats ? (found.at(-1)?.timestampMs ?? endMs) : endMs;
-      for (let number = index.lastRowOf(link); number !== none; number = index.previousRow(number)) {
-        const entry = index.entryOf(number);
-        // Columns may begin up to a block before the range.
-        if (
-          entry >= this.#entries ||
-          timestampsMs[entry]! > endMs ||
-          timestampsMs[entry]! + blockMs < startMs
-        )
-          continue;
-        const next = firstFrom(places, index.firstPlaceOf(number));
-        if (next === places.length || places[next]! >= index.endPlaceOf(number)) continue;
-        const row = clipped(index.rowAt(link, number, list), startMs, endMs);
-        if (row.timestampMs < startMs || row.timestampMs > endMs) continue;
+      let laterMs = hasRepeats ? (found.at(-1)?.timestampMs ?? range.endMs) : range.endMs;
+      for (
+        let number = index.lastRowOf(lists[list]!.link);
+        number !== none;
+        number = index.previousRow(number)
+      ) {
+        const row = this.#rowIn(range, list, number);
+        if (row === undefined) continue;
         isSorted &&= row.timestampMs <= laterMs;
         laterMs = row.timestampMs;
         found.push(row);
@@ -150,6 +138,21 @@ export class SelectedHost implements HostInHead {
     }
     found.reverse();
     return isSorted ? found : found.sort((a, b) => a.timestampMs - b.timestampMs);
+  }
+
+  /** Returns a row of a selected list, if it has selected series in a range. */
+  #rowIn({ startMs, endMs }: TimeRange, list: number, number: number): Row | undefined {
+    const index = this.#index;
+    const entry = index.entryOf(number);
+    const firstMs = index.entries.timestampsMs[entry]!;
+    if (entry >= this.#entries || firstMs > endMs) return undefined;
+    // Columns may begin up to a block before the range.
+    if (firstMs < startMs && (firstMs + blockMs < startMs || !index.hasColumns(entry))) return undefined;
+    const { link, places } = this.#selection.lists[list]!;
+    const next = firstFrom(places, index.firstPlaceOf(number));
+    if (next === places.length || places[next]! >= index.endPlaceOf(number)) return undefined;
+    const row = clipped(index.rowAt(link, number, list), startMs, endMs);
+    return row.timestampMs < startMs || row.timestampMs > endMs ? undefined : row;
   }
 }
 
