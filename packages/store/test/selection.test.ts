@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { Catalogue } from "../src/catalogue/catalogue.ts";
 import { listHosts } from "../src/catalogue/host-list.ts";
 import { listMetrics } from "../src/catalogue/metric-list.ts";
@@ -40,6 +40,21 @@ it("lists some series of a large host in order of key, also while the host gains
   expect(idsOf("few")).toEqual(range(100, 200));
   expect(idsOf("many")).toEqual(range(1_000, 2_000));
   expect(idsOf("few")).toEqual(range(100, 200));
+});
+
+it("lists the metrics of a range without sorting the series of a host", () => {
+  const catalogue = new Catalogue();
+  const samples = Array.from({ length: 2_000 }, (_, id) => ({
+    name: "pod",
+    labels: { id: `${id}` },
+    value: 1,
+  }));
+  catalogue.observe(fragmentFromSamples("a", 1_000, samples));
+  using sorts = vi.spyOn(catalogue.host("a")!.series, "numbersInTurns");
+  expect(listMetrics(catalogue, { range: { startMs: 0, endMs: 2_000 } })).toMatchObject([
+    { name: "pod", series: 2_000, labelNames: ["id"] },
+  ]);
+  expect(sorts).not.toHaveBeenCalled();
 });
 
 describe("hosts by page", () => {

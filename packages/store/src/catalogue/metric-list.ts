@@ -21,7 +21,7 @@ import { lookSteps, StepBudget } from "./turns.ts";
  */
 export function listMetrics(catalogue: Catalogue, selector: SeriesSelector): MetricEntry[] {
   const tally = new MetricTally();
-  for (const found of sharedSeries(catalogue, compiled(selector))) {
+  for (const found of sharedSeries(catalogue, { ...compiled(selector), isUnsorted: true })) {
     if (found === "restart") tally.clear();
     else if (found !== undefined && "series" in found) tally.add(found.series, found.count);
   }
@@ -40,7 +40,7 @@ export async function listMetricsInTurns(
   breathe: () => Promise<void>,
   archive?: HostArchive,
 ): Promise<MetricEntry[]> {
-  const query = compiled(selector);
+  const query = { ...compiled(selector), isUnsorted: true };
   const tally = new MetricTally();
   for (const found of sharedSeries(catalogue, query)) {
     if (found === undefined) await pause(selector, breathe);

@@ -90,6 +90,8 @@ export interface CompiledSelector {
   readonly matchers: CompiledMatchers;
   /** The sorted ids of the hosts that the selector names; undefined for all hosts. */
   readonly hostIds: readonly string[] | undefined;
+  /** Leaves the series of each host in any order. Sorting them takes most of the time on hosts that keep gaining series. */
+  readonly isUnsorted?: boolean;
 }
 
 /** @throws {StoreError} STORE_MATCHER_INVALID */
@@ -119,7 +121,7 @@ export function* selection(
   query: CompiledSelector,
 ): Generator<HostSeries | EvictedRun | undefined, void> {
   const { table } = catalogue;
-  const { selector, matchers, hostIds } = query;
+  const { selector, matchers, hostIds, isUnsorted = false } = query;
   const isEligible = eligibility(selector, matchers);
   const budget = new StepBudget();
   let answered = "";
@@ -141,11 +143,13 @@ export function* selection(
       const isMatch = isEligible(host);
       if (budget.isOver(lookSteps + matchers.lastCost)) yield;
       if (!isMatch) continue;
-      const unsorted = hits ?? (included && host.series.fewAmong(included));
+      const unsorted =
+        hits ?? (isUnsorted ? host.series.unsorted() : included && host.series.fewAmong(included));
       const own = unsorted ?? (yield* host.series.numbersInTurns(budget));
       const series = own && seriesOf(host, own, included, selector.range);
       if (budget.isOver((hits?.length ?? host.series.size) * lookSteps)) yield;
-      const ordered = series && unsorted !== undefined ? yield* inOrderOfKeys(series, budget) : series;
+      const ordered =
+        series && unsorted !== undefined && !isUnsorted ? yield* inOrderOfKeys(series, budget) : series;
       if (ordered === undefined || isChanged()) break;
       if (ordered.length > 0) {
         yield* evicted.before(host.hostId);

@@ -132,6 +132,12 @@ export class SeriesSet implements Iterable<Series> {
     return numbers instanceof Int32Array ? numbers.slice(0, this.#size) : new Int32Array(numbers);
   }
 
+  /** Returns the numbers in no order. They are valid until the set changes. */
+  unsorted(): SeriesNumbers {
+    const numbers = this.#numbers;
+    return numbers instanceof Int32Array ? numbers.subarray(0, this.#size) : numbers;
+  }
+
   /** Numbers in order of {@link seriesKey}; not to be written to. O(n log n) after a series was added, else O(1). */
   numbers(): SeriesNumbers {
     if (this.#isOrdered) return this.#numbers;
