@@ -129,8 +129,8 @@ export class Catalogue {
   readonly #dictionaryMemory = new DictionaryMemory();
   readonly #ordered = new OrderedIds((hostId) => this.#hosts.has(hostId));
   #series = 0;
-  /** No host has ever had more series than this. */
-  #hostSeriesMax = 0;
+  /** The hosts that have had more series than the lower limit. No others can exceed one. */
+  #largeHosts = new Set<HostState>();
   #evictions = 0;
   #limits: SeriesLimits = defaultSeriesLimits;
 
@@ -154,6 +154,7 @@ export class Catalogue {
         throw new RangeError(`expected ${name} to be at least 1, got ${limit}`);
     }
     this.#limits = limits;
+    this.#largeHosts = new Set([...this.#hosts.values()].filter((host) => this.#isLarge(host)));
   }
 
   /** The number of hosts, including evicted ones. */
@@ -190,14 +191,12 @@ export class Catalogue {
   }
 
   /**
-   * The number of active series above the hosts' limits. O(hosts) once any host has been that large, plus O(series) for
-   * each host whose total is above its limit.
+   * The number of active series above the hosts' limits. O(evicted hosts), plus O(series) for each host whose total is
+   * above its limit.
    */
   get seriesOverLimit(): number {
     let over = this.evicted.seriesOver(this.#limits);
-    const { maxSeriesPerHost, maxSeriesPerSource } = this.#limits;
-    if (this.#hostSeriesMax <= Math.min(maxSeriesPerHost, maxSeriesPerSource)) return over;
-    for (const host of this.#hosts.values()) {
+    for (const host of this.#largeHosts) {
       if (new SeriesRoom(host.series, this.#limits).excess === 0) continue;
       over += new SeriesRoom(host.series, this.#limits, host.endedSeries()).excess;
     }
@@ -239,6 +238,11 @@ export class Catalogue {
   /** Looks up hosts lazily by id, and yields undefined for those that are not in memory. */
   *hostsOf(hostIds: Iterable<string>): Generator<HostState | undefined, void, void> {
     for (const hostId of hostIds) yield this.#hosts.get(hostId);
+  }
+
+  /** The hosts in memory, in no order. */
+  allHosts(): Iterable<HostState> {
+    return this.#hosts.values();
   }
 
   /** A host by its number in the table. */
@@ -467,9 +471,13 @@ export class Catalogue {
     return hasChanged;
   }
 
-  #count({ series }: HostState): void {
+  #count(host: HostState): void {
     this.#series++;
-    this.#hostSeriesMax = Math.max(this.#hostSeriesMax, series.size);
+    if (this.#isLarge(host)) this.#largeHosts.add(host);
+  }
+
+  #isLarge({ series }: HostState): boolean {
+    return series.size > Math.min(this.#limits.maxSeriesPerHost, this.#limits.maxSeriesPerSource);
   }
 
   /** Counts a new series that is not in the dictionary. Only those in it can be stored as unchecked, so the host is counted again. */
@@ -673,6 +681,7 @@ export class Catalogue {
     host.isForgotten = true;
     host.dictionary?.release();
     this.#hosts.delete(host.hostId);
+    this.#largeHosts.delete(host);
     if (!this.evicted.has(host.hostId)) this.retired.delete(host.hostId);
     this.#ordered.drop();
   }

@@ -4,6 +4,7 @@ import { type Label, noInstance, type Series } from "../sample/sample.ts";
 import type { HostSeries, LabelCounts } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { type HostArchive, readEnd } from "./host-archive.ts";
+import type { HostState } from "./host-state.ts";
 import { LabelTally } from "./label-tally.ts";
 import { countOf, itemsOf } from "./postings.ts";
 import { pause } from "./selection.ts";
@@ -61,7 +62,7 @@ export function* countHost(
   const hasEmpty = (): boolean =>
     [...(counted?.values() ?? [])].reduce((sum, one) => sum + one.series, 0) < tally.series;
   const isTaken = (value: string): boolean => (value === "" ? hasEmpty() : counted?.has(value) === true);
-  if (isUnlistedHost(hostId) || new Set(own).size < own.length || own.some(isTaken)) return false;
+  if (isUnlistedHost(hostId) || mayRepeatSeries(hostId, series) || own.some(isTaken)) return false;
   for (const one of series) {
     tally.addSeries(hostId, one);
     if (budget.isOver(keySteps)) yield;
@@ -72,6 +73,17 @@ export function* countHost(
 /** Returns the value of `instance` that PromQL shows, for each distinct stored one. */
 function instancesOf(hostId: string, series: readonly Series[]): string[] {
   return [...new Set(series.map(storedInstanceOf))].map((value) => shownInstance(value ?? hostId));
+}
+
+/**
+ * Whether a host has a metric both without `instance` and with its id as that label. Otherwise its series have distinct labels in
+ * PromQL. Most watched senders have both forms, but for different metrics, since the history of their state has no labels.
+ */
+function mayRepeatSeries(hostId: string, series: readonly Series[]): boolean {
+  const bare = series.filter((one) => storedInstanceOf(one) === undefined);
+  if (bare.length === 0 || bare.length === series.length) return false;
+  const names = new Set(bare.map(({ name }) => name));
+  return series.some((one) => names.has(one.name) && storedInstanceOf(one) === hostId);
 }
 
 function isUncounted({ retired }: Catalogue, hostId: string): boolean {
@@ -96,7 +108,7 @@ async function countEvicted(
     end = readEnd(catalogue, hostIds, begin);
     for (const { hostId, series } of await archive.seriesOf(hostIds.slice(begin, end), [])) {
       const own = instancesOf(hostId, series);
-      if (new Set(own).size < own.length || own.some((value) => instances.has(value))) {
+      if (mayRepeatSeries(hostId, series) || own.some((value) => instances.has(value))) {
         otherHostIds.push(hostId);
         continue;
       }
@@ -116,9 +128,9 @@ function* countAll(catalogue: Catalogue, evicted: EvictedCounts, tally: LabelTal
   const others = otherHosts(catalogue, evicted.instances);
   // The index lists a series once, however many hosts have it. `extras` corrects that count for shared and excluded series.
   const extras = table.sharedSeries();
-  for (const hostId of catalogue.hostIds()) {
-    const { series } = catalogue.host(hostId)!;
-    if (others.has(hostId)) {
+  for (const host of catalogue.allHosts()) {
+    const { hostId, series } = host;
+    if (others.has(host)) {
       for (const number of series.numbers()) extras.set(number, (extras.get(number) ?? 0) - 1);
     } else {
       tally.series += series.size;
@@ -147,26 +159,34 @@ function* countAll(catalogue: Catalogue, evicted: EvictedCounts, tally: LabelTal
       if (budget.isOver(keySteps)) yield;
     }
   }
-  return { tally, otherHostIds: [...others, ...evicted.otherHostIds].sort() };
+  return {
+    tally,
+    otherHostIds: [...Array.from(others, ({ hostId }) => hostId), ...evicted.otherHostIds].sort(),
+  };
 }
 
 /** Returns the hosts in memory that are not counted: those of rules, with retired series, or with another's `instance`. */
-function otherHosts(catalogue: Catalogue, ofEvicted: ReadonlySet<string>): Set<string> {
+function otherHosts(catalogue: Catalogue, ofEvicted: ReadonlySet<string>): Set<HostState> {
   const { table } = catalogue;
-  const others = new Set(catalogue.hostIds().filter((hostId) => isUncounted(catalogue, hostId)));
-  const taken = new Set<string>();
-  const take = (hostId: string, value: string): void => {
-    if (isUncounted(catalogue, hostId)) return;
-    if (taken.has(value) || ofEvicted.has(value)) others.add(hostId);
-    taken.add(value);
-  };
-  for (const hostId of catalogue.hostIds()) {
-    const { series } = catalogue.host(hostId)!;
-    if (series.size > series.withInstance) take(hostId, hostId);
-  }
+  const others = new Set<HostState>();
+  const hasBare = ({ series }: HostState): boolean => series.size > series.withInstance;
+  for (const host of catalogue.allHosts())
+    if (isUncounted(catalogue, host.hostId) || (hasBare(host) && ofEvicted.has(host.hostId)))
+      others.add(host);
   for (const { label, series } of table.index.values("instance")) {
-    for (const host of series === undefined ? [] : table.hostsOfAny(itemsOf(series)))
-      take(catalogue.hostAt(host).hostId, shownInstance(label.value));
+    if (series === undefined) continue;
+    const value = shownInstance(label.value);
+    const hosts = Array.from(table.hostsOfAny(itemsOf(series)), (number) => catalogue.hostAt(number));
+    // A host that has the value as its id comes first.
+    const named = hosts.find(({ hostId }) => hostId === value) ?? catalogue.host(value);
+    const isCandidate = (host: HostState | undefined): host is HostState =>
+      host !== undefined && !isUncounted(catalogue, host.hostId);
+    const first = isCandidate(named) && hasBare(named) ? named : hosts.find(isCandidate);
+    for (const host of hosts) {
+      const isRepeating =
+        host === named && hasBare(host) && mayRepeatSeries(host.hostId, [...host.series.all()]);
+      if (host !== first || ofEvicted.has(value) || isRepeating) others.add(host);
+    }
   }
   return others;
 }

@@ -17,6 +17,7 @@ export function usageClaims(subject: Subject): void {
       report("b", t0, gauge("x", 1, { k: "1" }), gauge("y", 1, { instance: noInstance })),
       report("c", t0, gauge("x", 1, { k: "2", instance: "pod" })),
       report("d", t0, gauge("x", 1), gauge("x", 1, { instance: "d" })),
+      report("e", t0, gauge("x", 1), gauge("y", 1, { instance: "e" }), gauge("x", 1, { instance: "f" })),
       report(ofRules, t0, gauge("y", 1, { instance: "a" })),
     );
     const { store } = subject;
