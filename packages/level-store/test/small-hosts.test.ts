@@ -86,6 +86,20 @@ describe.each(["head", "segments"])("many small hosts in the %s", (where) => {
     ]);
     expect(first!.targets).toHaveLength(count + 3);
   });
+
+  it("do not list a host that has its id as the instance in both forms, but for different metrics", async () => {
+    const unlabelled = (hostId: string, name: string) =>
+      fragmentFromSamples(hostId, t0 + 1, [{ name, value: 1 }]);
+    const store = await filled(unlabelled("device-1", "mon_host_up"), unlabelled("device-2", "signal"));
+    await store.write([unlabelled("device-3", "mon_host_up"), unlabelled("device-4", "battery")]);
+    const [first] = await collect(store.select({ range: allTime }));
+    expect(first!.sharedTargets!.map(({ hostId }) => hostId).sort()).toEqual([
+      "device-2",
+      "device-2",
+      "device-4",
+      "device-4",
+    ]);
+  });
 });
 
 describe.each([

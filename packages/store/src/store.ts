@@ -186,7 +186,7 @@ export interface HostRuns {
    * show in advance whether series of different hosts can have equal labels.
    */
   readonly targets?: readonly SeriesTarget[] | undefined;
-  /** Like `targets`, but the store may leave out each target whose value of `instance`, as PromQL shows it, no other one has. */
+  /** Like `targets`, but the store may leave out a value of `instance`, as PromQL shows it, unless two of its targets share a metric. */
   readonly sharedTargets?: readonly SeriesTarget[] | undefined;
   /**
    * The store owns the arrays of the runs, and the caller must not change, transfer or free them. This call tells the store that the
@@ -238,7 +238,7 @@ export interface SeriesUsage {
   readonly packedMs?: number | undefined;
 }
 
-/** The usage of one host's series. An entry without series, whose id may be empty, only says what is missing. */
+/** The usage of one host's series. An entry without series, whose id may be empty wherever it comes, only says what is missing. */
 export interface HostUsage {
   readonly hostId: string;
   readonly series: readonly SeriesUsage[];

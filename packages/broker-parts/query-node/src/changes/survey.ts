@@ -65,7 +65,7 @@ export async function surveyOf(view: QueryView, selection: SeriesSelection, scop
       stride *= 2;
     }
   }
-  return { seriesCount, instances, shared, kinds, probes };
+  return { seriesCount, instances, shared: shared.complete(), kinds, probes };
 }
 
 /** Estimates how many of the series can be read within `samplesMax`. Returns the survey's `seriesCount` if all can. */

@@ -163,7 +163,7 @@ export class HostSeriesSource implements SeriesSource {
     this.#missing = missing;
   }
 
-  /** @param known - the shared instances of the selection, from a caller that has already listed its series */
+  /** @param known - the complete shared instances of the selection, from a caller that has already listed its series */
   select(request: SelectRequest, known?: SharedInstances): AsyncGenerator<readonly SeriesSamples[]> {
     return gathered(this.#merged(request, known));
   }
@@ -209,7 +209,7 @@ export class HostSeriesSource implements SeriesSource {
     loan: Loan = {},
   ): AsyncGenerator<readonly SeriesSamples[]> {
     using held = new HeldMemory(request.memory);
-    const shared = new SharedInstances(held.hold);
+    const shared = known ?? new SharedInstances(held.hold);
     const ahead: StoredBatch[] = [];
     const size = { series: 0, samples: 0 };
     let samplesAtTurn = 0;
@@ -233,10 +233,7 @@ export class HostSeriesSource implements SeriesSource {
         await this.#breathe(request.signal);
       }
       if (size.series <= readAheadMax.series && size.samples <= readAheadMax.samples) continue;
-      merger = new SeriesMerger(
-        await this.#splitSeries(request, shared.isComplete ? shared : known, shared.hasLabels),
-        request.memory,
-      );
+      merger = new SeriesMerger(await this.#splitSeries(request, shared), request.memory);
       // The merger knows all shared instances, so no more are collected.
       shared.stop();
       yield* mergedBy(merger, ahead.splice(0));
@@ -247,12 +244,9 @@ export class HostSeriesSource implements SeriesSource {
     if (merger.unmerged.ends.size > 0) yield* this.#unreduced(request, merger.unmerged);
   }
 
-  /** @param hasLabels - whether a series that was already read has a stored `instance` label */
-  async #splitSeries(
-    request: SelectRequest,
-    known: SharedInstances | undefined,
-    hasLabels: boolean,
-  ): Promise<SplitSeries> {
+  /** @param soFar - has at least the series that were already read */
+  async #splitSeries(request: SelectRequest, soFar: SharedInstances): Promise<SplitSeries> {
+    const known = soFar.isComplete ? soFar : undefined;
     const selectors = alternativesOf(request).map((matchers) => this.#selectorOf(matchers, request));
     const view = this.#view;
     using held = new HeldMemory(request.memory);
@@ -261,7 +255,7 @@ export class HostSeriesSource implements SeriesSource {
     const found =
       known ?? ("targets" in view ? await sharedInstancesOfTargets(view, ofTargets, held.hold) : undefined);
     // Series that all take their `instance` from their host's id differ from each other.
-    if (found === undefined && !hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
+    if (found === undefined && !soFar.hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
       return { instances: new Set() };
     const breathe = (): Promise<void> => this.#breathe(request.signal);
     const shared = found ?? (await findSharedInstances(this.#view, selectors, breathe, held.hold));
@@ -313,9 +307,9 @@ export class HostSeriesSource implements SeriesSource {
       let plain: SeriesSamples[] = [];
       let samples = 0;
       for await (const host of this.#view.select(selector)) {
-        const targets =
-          alternatives.length === 1 && !shared.isStopped ? (host.sharedTargets ?? host.targets) : undefined;
-        if (targets !== undefined) shared.addAll(targets);
+        const needsTargets = alternatives.length === 1 && !shared.isStopped && !shared.isComplete;
+        const targets = needsTargets ? (host.sharedTargets ?? host.targets) : undefined;
+        if (targets !== undefined) shared.addTargets(targets).complete();
         const { hostId, runs, release } = host;
         const hasParts = runs.some(isPartRun);
         // Where no series needs merging, small hosts are gathered here, before any further generator.

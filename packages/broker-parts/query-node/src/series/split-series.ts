@@ -18,7 +18,7 @@ export async function sharedInstancesOfTargets(
   for (const selector of selectors) {
     const targets = await view.targets({ ...selector, isApproximate: true });
     if (targets === undefined) return undefined;
-    for (const target of targets) shared.add(target.hostId, target);
+    shared.addTargets(targets);
   }
   return shared;
 }

@@ -64,12 +64,14 @@ export interface HostInHead {
   samples(range: TimeRange): readonly Samples[];
 }
 
+export type SeriesVisitor = (target: number, shape: number) => void;
+
 /** What a search has selected in one part of the head. A number identifies the selection of each host. */
 export interface HeadHosts<Host extends HostInHead = HostInHead> {
   /** Returns a new object. */
   at(id: number): Host;
-  /** Visits each target of a selection at least once. @returns one of them */
-  visitTargets(id: number, visit: (target: number) => void): number;
+  /** Visits each series of a selection at least once. @returns one of their targets */
+  visitSeries(id: number, visit: SeriesVisitor): number;
   /** Drops the selections so far. */
   clear(): void;
 }

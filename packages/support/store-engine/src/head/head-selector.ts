@@ -5,7 +5,7 @@ import { NumberTable } from "../segments/number-table.ts";
 import { haveSameTarget } from "../segments/series-parts.ts";
 import type { ShapeNumbers } from "../segments/shape-numbers.ts";
 import type { TargetTable } from "../segments/target-table.ts";
-import type { HeadHosts, HeadSeries, SelectedList } from "./entries.ts";
+import type { HeadHosts, HeadSeries, SelectedList, SeriesVisitor } from "./entries.ts";
 import { SampleSlabs } from "./gathered-samples.ts";
 import { type GenerationIndex, none } from "./generation-index.ts";
 import { SelectedHost } from "./selected-host.ts";
@@ -166,14 +166,12 @@ export class HeadSelector implements HeadHosts<SelectedHost> {
     return new SelectedHost(hostId, selection, index, this.#entries, this.#slabs);
   }
 
-  visitTargets(id: number, visit: (target: number) => void): number {
-    let last = none;
-    for (let pick = this.#firstPickOf(id); pick < this.#selections.get(id, ofSelection.endPick); pick++) {
-      const target = this.#picks.get(pick, ofPick.target);
-      if (target !== last) visit(target);
-      last = target;
-    }
-    return last;
+  visitSeries(id: number, visit: SeriesVisitor): number {
+    const picks = this.#picks;
+    const end = this.#selections.get(id, ofSelection.endPick);
+    for (let pick = this.#firstPickOf(id); pick < end; pick++)
+      visit(picks.get(pick, ofPick.target), picks.get(pick, ofPick.shape));
+    return picks.get(end - 1, ofPick.target);
   }
 
   clear(): void {

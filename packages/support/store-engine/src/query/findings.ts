@@ -2,6 +2,7 @@ import type { TimeRange } from "@mon/store";
 import type { SeriesTarget } from "@mon/store/internal";
 import type { HeadHosts, HostInHead } from "../head/entries.ts";
 import type { SeriesNumbers } from "../head/head-selector.ts";
+import { ByteTable } from "../segments/byte-table.ts";
 import { NumberTable } from "../segments/number-table.ts";
 import { ShapeNumbers } from "../segments/shape-numbers.ts";
 import { compareHostIds, idHashOf, quoted, valueHashOf } from "../segments/target-keys.ts";
@@ -87,7 +88,7 @@ export class Findings implements SeriesNumbers {
   /** Adds the series that a part of the head has of one host. They are listed with any one of their targets. */
   addHead(hosts: HeadHosts, id: number): void {
     if (this.#parts.at(-1) !== hosts) this.#parts.push(hosts);
-    const target = hosts.visitTargets(id, this.add);
+    const target = hosts.visitSeries(id, this.add);
     const row = this.#heads.add();
     this.#heads.set(row, ofHead.part, this.#parts.length - 1);
     this.#heads.set(row, ofHead.id, id);
@@ -102,7 +103,10 @@ export class Findings implements SeriesNumbers {
     return numbers;
   }
 
-  /** Lists those of {@link numbers} whose value of `instance`, or else whose host id, has the same hash as that of another. */
+  /**
+   * Groups {@link numbers} by the hash of their value of `instance`, or else of their host id, and lists the groups in which two targets
+   * have the same metric. The history of a sender's state has the instance of its series, but none of their metrics.
+   */
   withSharedInstance(): number[] {
     const { keys } = this.targets;
     const numbers = this.numbers();
@@ -113,7 +117,39 @@ export class Findings implements SeriesNumbers {
     const sorted = hashes.toSorted();
     const repeated = new Set<number>();
     for (let i = 1; i < sorted.length; i++) if (sorted[i] === sorted[i - 1]) repeated.add(sorted[i]!);
-    return repeated.size === 0 ? [] : numbers.filter((_, i) => repeated.has(hashes[i]!));
+    if (repeated.size === 0) return [];
+    const shared = this.shapes.nameCount > 1 ? this.#withSharedMetric(numbers, hashes, repeated) : repeated;
+    return numbers.filter((_, i) => shared.has(hashes[i]!));
+  }
+
+  /** Returns those of the repeated hashes for which two targets have the same metric. @param hashes - one for each target */
+  #withSharedMetric(
+    numbers: readonly number[],
+    hashes: Int32Array,
+    repeated: ReadonlySet<number>,
+  ): Set<number> {
+    const { shapes } = this;
+    this.hold(Float64Array.BYTES_PER_ELEMENT * this.targets.size);
+    const hashOf = new Float64Array(this.targets.size).fill(Number.NaN);
+    for (let i = 0; i < numbers.length; i++) if (repeated.has(hashes[i]!)) hashOf[numbers[i]!] = hashes[i]!;
+    const pairs = new ByteTable(this.#hold);
+    const firstTargets = new NumberTable(1, this.#hold);
+    const pair = new DataView(new ArrayBuffer(8));
+    const shared = new Set<number>();
+    const visit = (target: number, shape: number): void => {
+      const hash = hashOf[target]!;
+      if (Number.isNaN(hash)) return;
+      pair.setInt32(0, hash, true);
+      pair.setInt32(4, shapes.nameOf(shape), true);
+      const number = pairs.numberOf(pair, 0, pair.byteLength);
+      if (number === firstTargets.size) firstTargets.set(firstTargets.add(), 0, target);
+      else if (firstTargets.get(number, 0) !== target) shared.add(hash);
+    };
+    for (const target of numbers) if (!Number.isNaN(hashOf[target])) this.extents.visitSeries(target, visit);
+    const heads = this.#heads;
+    for (let row = 0; row < heads.size; row++)
+      this.#parts[heads.get(row, ofHead.part)]!.visitSeries(heads.get(row, ofHead.id), visit);
+    return shared;
   }
 
   decodeTargets(numbers: readonly number[]): SeriesTarget[] {

@@ -1,5 +1,6 @@
 import type { Kind, TimeRange } from "@mon/store";
 import { blockMs } from "@mon/store";
+import type { SeriesVisitor } from "../head/entries.ts";
 import type { Span } from "../segments/format.ts";
 import type { HostHours, SegmentHost } from "../segments/host-list.ts";
 import { NumberTable } from "../segments/number-table.ts";
@@ -173,6 +174,17 @@ export class FoundExtents {
     targets.set(target, ofTarget.lastRow, row);
     targets.set(target, ofTarget.extents, count + 1);
     this.#size++;
+  }
+
+  /** Visits the shape of each extent of a target. */
+  visitSeries(target: number, visit: SeriesVisitor): void {
+    const count = this.countOf(target);
+    for (let i = 0, row = count === 0 ? 0 : this.#targets.get(target, ofTarget.lastRow); i < count; i++) {
+      const chunk = this.#chunks[Math.floor(row / rowsPerChunk)]!;
+      const at = (row % rowsPerChunk) * columns;
+      visit(target, chunk[at + column.shape]!);
+      row = chunk[at + column.previous]!;
+    }
   }
 
   /** Puts new objects for the extents of a target into a list from an index on, in the order in which they were added. */

@@ -75,6 +75,11 @@ export class Search {
     return this.#found.size === 0;
   }
 
+  /** The number of extents that were found. */
+  get extentCount(): number {
+    return this.#found.extents.size;
+  }
+
   /** Yields the hosts that have matching series, in order of id. */
   hosts(): Generator<FoundHost, void> {
     return this.#found.hosts();
@@ -95,7 +100,7 @@ export class Search {
     });
   }
 
-  /** Returns those of {@link targets} whose value of `instance` another one may have too. */
+  /** Returns those of {@link targets} whose series may have the same labels in PromQL as those of another. */
   sharedTargets(): SeriesTarget[] {
     return this.#found.decodeTargets(this.#found.withSharedInstance());
   }
@@ -186,7 +191,7 @@ export class Search {
     };
     if (this.#isApproximate) {
       return this.#searchHead(parts, request, (hosts, id) => {
-        hosts.visitTargets(id, found.add);
+        hosts.visitSeries(id, found.add);
         hosts.clear();
         return indexWork;
       });

@@ -53,6 +53,16 @@ export class ShapeNumbers implements LabelSource {
     return this.#tuples.numberOf(tupleView, 0, 4 * length);
   }
 
+  /** The number of distinct metric names. */
+  get nameCount(): number {
+    return this.#names.size;
+  }
+
+  /** Returns the number that a shape's metric name has among the {@link labels}. */
+  nameOf(number: number): number {
+    return this.#tuples.view.getUint32(this.#tuples.startOf(number), true);
+  }
+
   labelAt(number: number): Label {
     return this.labels[number]!;
   }

@@ -1,7 +1,7 @@
 import type { Kind, Label } from "@mon/store";
 import { type PackedRuns, unpackRuns } from "@mon/store/internal";
 import { viewOf } from "../database/key.ts";
-import type { HeadHosts, HeadSeries, HostInHead } from "../head/entries.ts";
+import type { HeadHosts, HeadSeries, HostInHead, SeriesVisitor } from "../head/entries.ts";
 import type { HeadPart } from "../head/head-index.ts";
 import { NumberTable } from "../segments/number-table.ts";
 import type { Samples } from "../segments/page.ts";
@@ -118,10 +118,14 @@ class CopiedHosts implements HeadHosts {
     );
   }
 
-  visitTargets(id: number, visit: (target: number) => void): number {
-    const { series } = this.#copy.batches[this.#selections.get(id, ofSelection.batch)]!;
-    const target = this.#copy.targets[series[3 * this.#selections.get(id, ofSelection.first) + 1]!]!;
-    visit(target);
+  visitSeries(id: number, visit: SeriesVisitor): number {
+    const selections = this.#selections;
+    const { batches, shapes, targets } = this.#copy;
+    const { series } = batches[selections.get(id, ofSelection.batch)]!;
+    const first = selections.get(id, ofSelection.first);
+    const target = targets[series[3 * first + 1]!]!;
+    for (let run = first; run < selections.get(id, ofSelection.end); run++)
+      visit(target, shapes[series[3 * run]!]!);
     return target;
   }
 
