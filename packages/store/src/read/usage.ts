@@ -62,6 +62,8 @@ export function isWithin(timestampMs: number, { startMs, endMs }: TimeRange): bo
 export class RecentTimestamps {
   readonly #range: TimeRange;
   readonly #all = new Set<number>();
+  #firstMs = Number.POSITIVE_INFINITY;
+  #lastMs = Number.NEGATIVE_INFINITY;
 
   constructor(range: TimeRange) {
     this.#range = range;
@@ -73,6 +75,8 @@ export class RecentTimestamps {
     for (const timestampMs of timestampsMs) {
       if (!isWithin(timestampMs, this.#range)) continue;
       this.#all.add(timestampMs);
+      this.#firstMs = Math.min(this.#firstMs, timestampMs);
+      this.#lastMs = Math.max(this.#lastMs, timestampMs);
       count++;
     }
     return count;
@@ -82,8 +86,7 @@ export class RecentTimestamps {
   get coveredMs(): number {
     const { size } = this.#all;
     if (size < 2) return size * recentMs;
-    const sorted = Float64Array.from(this.#all).sort();
-    return Math.max(coveredMsMin, ((sorted.at(-1)! - sorted[0]!) * size) / (size - 1));
+    return Math.max(coveredMsMin, ((this.#lastMs - this.#firstMs) * size) / (size - 1));
   }
 }
 

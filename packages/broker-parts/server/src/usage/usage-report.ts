@@ -9,6 +9,7 @@ import {
   isUnlistedHost,
   noInstance,
   partNameOf,
+  type SeriesUsage,
   wholeSeriesKey,
   withoutPartLabel,
 } from "@mon/store/internal";
@@ -137,8 +138,10 @@ export class UsageReport {
       ~before;
     if (added === 0) return;
     label.values.set(value, before | added);
-    for (const key of ["stored", "today", "yesterday"] as const)
-      if (added & seen[key]) label.row.values[key]++;
+    const { values } = label.row;
+    if (added & seen.stored) values.stored++;
+    if (added & seen.today) values.today++;
+    if (added & seen.yesterday) values.yesterday++;
   }
 }
 
@@ -148,33 +151,9 @@ export class UsageReport {
  * whole period.
  */
 function joined(copies: readonly HostUsage[], divisor: number): Figures[] {
-  const all = copies
-    .toSorted((a, b) => recentSamplesOf(b) - recentSamplesOf(a))
-    .flatMap(({ series, recentMs }) =>
-      series.map(
-        ({
-          series: one,
-          bytes,
-          recentSamples,
-          hasToday,
-          hasYesterday,
-          packedBytes = 0,
-          packedMs = 0,
-          firstMs,
-          lastMs,
-        }) => ({
-          series: one,
-          bytes: bytes / divisor,
-          packedBytes: packedBytes / divisor,
-          packedMs: packedMs / divisor,
-          firstMs: firstMs ?? Number.POSITIVE_INFINITY,
-          lastMs: lastMs ?? Number.NEGATIVE_INFINITY,
-          samplesPerSecond: recentSamples === 0 ? 0 : (1_000 * recentSamples) / recentMs,
-          hasToday,
-          hasYesterday,
-        }),
-      ),
-    );
+  const all: Figures[] = [];
+  for (const { series, recentMs } of copies.toSorted((a, b) => recentSamplesOf(b) - recentSamplesOf(a)))
+    for (const usage of series) all.push(figuresOf(usage, recentMs, divisor));
   if (copies.length === 1) return all;
   const byKey = new Map<string, Figures>();
   for (const figures of all) merge(byKey, figures);
@@ -184,16 +163,31 @@ function joined(copies: readonly HostUsage[], divisor: number): Figures[] {
   return [...byKey.values()];
 }
 
+function figuresOf(usage: SeriesUsage, recentMs: number, divisor: number): Figures {
+  const { series, bytes, recentSamples, hasToday, hasYesterday, packedBytes = 0, packedMs = 0 } = usage;
+  return {
+    series,
+    bytes: bytes / divisor,
+    packedBytes: packedBytes / divisor,
+    packedMs: packedMs / divisor,
+    firstMs: usage.firstMs ?? Number.POSITIVE_INFINITY,
+    lastMs: usage.lastMs ?? Number.NEGATIVE_INFINITY,
+    samplesPerSecond: recentSamples === 0 ? 0 : (1_000 * recentSamples) / recentMs,
+    hasToday,
+    hasYesterday,
+  };
+}
+
 function recentSamplesOf({ series }: HostUsage): number {
   return series.reduce((sum, { recentSamples }) => sum + recentSamples, 0);
 }
 
 /** Adds the floats of a series that also has histograms, such as its stale markers, to the part that stands for that series. */
 function withoutSharedFloats(all: readonly Figures[]): readonly Figures[] {
+  if (!all.some(({ series }) => isHistogramPart(series))) return all;
   const histograms = new Map<string, Figures>();
   for (const one of all)
     if (partNameOf(one.series) === checksumPart) histograms.set(wholeSeriesKey(one.series), one);
-  if (histograms.size === 0) return all;
   const rest: Figures[] = [];
   for (const one of all) {
     const histogram = isHistogramPart(one.series) ? undefined : histograms.get(wholeSeriesKey(one.series));
@@ -226,8 +220,12 @@ function emptyRow(name: string): Row {
 }
 
 function rowIn(rows: Map<string, Row>, name: string): Row {
-  if (!rows.has(name)) rows.set(name, emptyRow(name));
-  return rows.get(name)!;
+  let row = rows.get(name);
+  if (row === undefined) {
+    row = emptyRow(name);
+    rows.set(name, row);
+  }
+  return row;
 }
 
 /** A native histogram counts as one series, which has the bytes of all its parts. */

@@ -38,6 +38,11 @@ export interface ReadPart {
   readonly missingCount: number;
 }
 
+interface SeriesTimes {
+  readonly found: FoundSeries;
+  readonly sets: readonly TimeSet[];
+}
+
 /** The samples that are decoded between two turns of the event loop: about a millisecond. */
 const samplesPerTurn = 150_000;
 /** The same while the next batch is loading. Each of its reads needs a turn, and all should end before the batch is needed. */
@@ -150,16 +155,16 @@ export class SeriesReader {
     this.#slabs.reuse();
   }
 
-  /** Yields the time sets of the pages that series have in the blocks of the range. It decodes no value. */
-  async *timeSets(
-    wanted: WantedHost,
-  ): AsyncGenerator<{ readonly found: FoundSeries; readonly sets: readonly TimeSet[] }> {
+  /** Yields, batch by batch, the time sets of the pages that series have in the blocks of the range. It decodes no value. */
+  async *timeSets(hosts: Iterable<WantedHost>): AsyncGenerator<Iterable<SeriesTimes>> {
     const times: OpenHost["times"] = new Map();
-    for (const batch of batchesOf([wanted], this.#range)) {
-      const { fileBlocks } = await this.#load(batch);
-      for (const found of batch.parts.flatMap(({ series }) => series()))
+    for (const batch of batchesOf(hosts, this.#range)) yield this.#timeSetsIn(await this.#load(batch), times);
+  }
+
+  *#timeSetsIn({ batch, fileBlocks }: LoadedBatch, times: OpenHost["times"]): Generator<SeriesTimes> {
+    for (const { series } of batch.parts)
+      for (const found of series())
         yield { found, sets: this.#pagesOf(found.extents, times, fileBlocks).map((page) => page.times) };
-    }
   }
 
   /** Yields batches with their file blocks. The next batch is loaded while the caller decodes one. */
