@@ -1,12 +1,13 @@
 import { Backoff } from "@mon/base/internal";
 import { StoreError } from "@mon/store";
 import type { Expiry, StoreLimits } from "@mon/store/internal";
-import type { Backend, Reserve } from "./backend.ts";
+import type { Backend } from "./backend.ts";
 import { Contents } from "./contents.ts";
 import { describeLoss } from "./database/damage.ts";
 import { DiskProgress, hungAfterMs } from "./disk-progress.ts";
 import { failureOf } from "./failure.ts";
 import type { LevelStoreOptions } from "./options.ts";
+import type { Reserve } from "./storage.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
 
 /** A logger for the store's background work. It is compatible with pino. */

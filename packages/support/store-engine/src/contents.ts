@@ -1,7 +1,6 @@
 import type { SequentialMap } from "@mon/base/internal";
 import { type Partition, StoreError } from "@mon/store";
 import type { Catalogue, Expiry, PackResult, Piece, PieceName } from "@mon/store/internal";
-import type { Reserve, Storage } from "./backend.ts";
 import { BatchLog } from "./database/batch-log.ts";
 import type { Database } from "./database/database.ts";
 import { endOfSpace, hostKey, singleKey, space } from "./database/key.ts";
@@ -40,6 +39,7 @@ import { Resumption } from "./retirement/resumption.ts";
 import type { RetiredReadDeps } from "./retirement/retired-reads.ts";
 import { policyOf, Retirer } from "./retirement/retirer.ts";
 import { damagedSegmentName, hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
+import type { Reserve, Storage } from "./storage.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
 import { Burst } from "./write/burst.ts";
 import { Flusher } from "./write/flusher.ts";

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-export type { Backend, Reserve, ReserveDeps, Storage, VerifyDeps } from "./backend.ts";
+export type { Backend, ReserveDeps, VerifyDeps } from "./backend.ts";
 export { type BlobParts, BlobServer } from "./blobs/blob-server.ts";
 export { type BlobAddress, type Blobs, fileOfRanges, type ReadableFile } from "./blobs/blobs.ts";
 export { FolderBlobs } from "./blobs/folder-blobs.ts";
@@ -72,5 +72,6 @@ export { TargetTable } from "./segments/target-table.ts";
 export { SnapshotReader } from "./snapshot/snapshot-reader.ts";
 export type { SnapshotData } from "./snapshot/take-snapshot.ts";
 export type { LevelStoreStats } from "./stats.ts";
+export type { Reserve, Storage } from "./storage.ts";
 export { ChunkMaker } from "./threads/chunk-maker.ts";
 export { verifySegments } from "./verify-segments.ts";
