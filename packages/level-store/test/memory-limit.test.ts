@@ -1,4 +1,5 @@
 import { type Fragment, fragmentFromSamples, type WriteFate } from "@mon/store";
+import { HostState } from "@mon/store/internal";
 import { StoredHosts } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
 import type { LevelStore, LevelStoreOptions } from "../src/index.ts";
@@ -120,4 +121,24 @@ it("retires the ended series of a live host before it refuses new ones", async (
     const [fate] = await store.write([reportOf("node", t0 - 10 * hourMs + first, range(500, first))]);
     expect(fate).toEqual({ status: "stored", durability: "fsync", copies: 1 });
   }
+});
+
+it("keeps the scraped series of a hand-over as compactly as written ones", async () => {
+  const { store: source } = await open();
+  const report = reportOf("big", t0, range(1_000));
+  await source.write([report]);
+  await source.pack(Number.POSITIVE_INFINITY);
+  const [partition] = await collect(source.partitions());
+  const { store, directory, deps } = await open();
+  const apart = vi.spyOn(HostState.prototype, "setUnlisted");
+  await store.addPieces(partition!, await collect(source.pieces(partition!)));
+  expect(apart).not.toHaveBeenCalled();
+  apart.mockRestore();
+
+  const expected = await source.latest(["big"]);
+  expect(expected[0]!.samples).toHaveLength(1_000);
+  expect(await store.latest(["big"])).toEqual(expected);
+  expect(await (await openStore(await copyOf(directory), deps)).latest(["big"])).toEqual(expected);
+  await store.write([reportOf("big", t0 + 1, [0, 1_000])]);
+  expect(await samplesIn(await openStore(await copyOf(directory), deps))).toBe(1_002);
 });

@@ -287,7 +287,7 @@ class Recovery {
           if (this.#catalogue.addSeries(host, series))
             hostOf(this.#hosts, host.hostId).addUnrecorded([series]);
           try {
-            noteLastValues(host, chunk.column(index));
+            noteLastValues(this.#catalogue, host, chunk.column(index));
           } catch (error) {
             if (!(error instanceof StoreError)) throw error;
             this.#noteUnreadable(error.message);
@@ -312,7 +312,7 @@ class Recovery {
             retired !== undefined && hasInstance(column.series) && !host.series.has(column.series);
           if (isRetired && column.timestampsMs.at(-1)! <= retired.untilMs) continue;
           if (this.#catalogue.addSeries(host, column.series)) writerHost.addUnrecorded([column.series]);
-          noteLastValues(host, column);
+          noteLastValues(this.#catalogue, host, column);
         }
       }
     }

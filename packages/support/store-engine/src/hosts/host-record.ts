@@ -193,12 +193,25 @@ function foldLatest(host: HostState, sample: LatestSample): void {
     host.setUnlisted(key, sample);
 }
 
-/** Updates a series' last value with the last sample of a column, if that is newer. */
-export function noteLastValues(host: HostState, column: SeriesColumn): void {
+/**
+ * Updates a series' last value with the last sample of a column, if that is newer. A scraped series enters the host's dictionary, as it
+ * does with a write. A value outside it takes several times the memory, which the limit for hosts does not count.
+ */
+export function noteLastValues(catalogue: Catalogue, host: HostState, column: SeriesColumn): void {
   if (column.timestampsMs.length === 0) return;
   const sample = lastSampleOf(column);
-  host.lastSeenMs = Math.max(host.lastSeenMs, sample.timestampMs);
-  foldLatest(host, sample);
+  const { timestampMs } = sample;
+  host.lastSeenMs = Math.max(host.lastSeenMs, timestampMs);
+  if (hasInstance(sample)) {
+    const fragment = {
+      hostId: host.hostId,
+      timestampMs,
+      bytes: encodeSamples([sample]),
+      idHigh: 0,
+      idLow: 0,
+    };
+    catalogue.admitBySeries(fragment, false, { decode: () => [sample] });
+  } else foldLatest(host, sample);
 }
 
 /** The key of a series' `c` record. */

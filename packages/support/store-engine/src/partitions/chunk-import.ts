@@ -1,4 +1,5 @@
 import type { SequentialMap } from "@mon/base/internal";
+import { nextBackgroundTurn } from "@mon/base/node";
 import { Chunk, type Partition, StoreError } from "@mon/store";
 import type { Catalogue, Piece } from "@mon/store/internal";
 import type { ChunkFilter } from "../chunks/chunk-filter.ts";
@@ -41,11 +42,19 @@ export async function importChunks(
 ): Promise<void> {
   const { hostId, blockStartMs } = partition;
   assertHostId(hostId);
-  const chunks = pieces.map((piece) => chunkOf(piece, partition));
-  const hasChanges = await deps.cache.use(hostId, () => {
-    hostOf(deps.hosts, hostId).change(deps.now());
-    return chunks.map((chunk) => observe(deps, hostId, chunk)).includes(true);
+  // The decoded series of a large host take much memory, so only those of one chunk are kept at a time.
+  const ranges = pieces.map((piece) => {
+    const { startMs, endMs } = chunkOf(piece, partition);
+    return { minMs: startMs, maxMs: endMs };
   });
+  let hasChanges = false;
+  for (const [index, { bytes }] of pieces.entries()) {
+    if (index > 0) await nextBackgroundTurn();
+    await deps.cache.use(hostId, () => {
+      hostOf(deps.hosts, hostId).change(deps.now());
+      hasChanges = observe(deps, hostId, Chunk.parse(bytes)) || hasChanges;
+    });
+  }
   // The series are saved first. After a crash, a series without samples is harmless, but samples without a series are never
   // found.
   if (hasChanges) await writeHosts(deps, [hostId]);
@@ -60,7 +69,7 @@ export async function importChunks(
       if (!isFinal)
         batch.put(noteKeyOf(key), encodeUnpacked({ fragments: kind === "packed" ? 0 : 1, wallMs }));
     }
-    for (const { startMs, endMs } of chunks) batch.touch({ minMs: startMs, maxMs: endMs });
+    for (const range of ranges) batch.touch(range);
   });
 }
 
@@ -86,12 +95,13 @@ function observe(
   let hasChanges = false;
   for (const [index, series] of chunk.series.entries()) {
     const isKnown = host.series.has(series);
-    if (catalogue.addSeries(host, series)) {
-      hostOf(hosts, hostId).addUnrecorded([series]);
+    if (!isKnown || (later !== undefined && !later.has(catalogue.table.find(series)))) {
+      noteLastValues(catalogue, host, chunk.column(index));
       hasChanges = true;
     }
-    if (isKnown && (later === undefined || later.has(catalogue.table.find(series)))) continue;
-    noteLastValues(host, chunk.column(index));
+    // A series that has just entered the dictionary is saved with the last values, and needs no record of its own.
+    if (!catalogue.addSeries(host, series)) continue;
+    hostOf(hosts, hostId).addUnrecorded([series]);
     hasChanges = true;
   }
   host.firstSeenMs = Math.min(firstSeenMs, chunk.startMs);
