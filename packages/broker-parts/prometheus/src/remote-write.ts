@@ -178,7 +178,7 @@ async function submitPart(
 class Tally {
   written = 0;
   #rejected = 0;
-  readonly #reasons: string[] = [];
+  readonly #examples: PartOutcome["rejections"][number][] = [];
   readonly #noun: string;
 
   constructor(noun: string) {
@@ -188,16 +188,20 @@ class Tally {
   add({ stored, rejected, rejections }: PartOutcome): void {
     this.written += stored;
     this.#rejected += rejected;
-    for (const { hostId, name, message } of rejections.slice(0, namedMax - this.#reasons.length))
-      this.#reasons.push(`${name || "all"} of ${hostId}: ${message}`);
+    this.#examples.push(...rejections.slice(0, namedMax - this.#examples.length));
   }
 
   /** Returns a line that describes what was not stored and why, or none if everything was. */
   problems(): string[] {
     const count = this.#rejected;
     if (count === 0) return [];
-    const more = count > this.#reasons.length ? "; …" : "";
-    return [`${count} ${this.#noun}${count === 1 ? "" : "s"} rejected: ${this.#reasons.join("; ")}${more}`];
+    const more = count > this.#examples.length ? "; …" : "";
+    const reasons = Array.from(
+      Map.groupBy(this.#examples, ({ message }) => message),
+      ([message, same]) =>
+        `${[...new Set(same.map(({ hostId, name }) => `${name || "all"} of ${hostId}`))].join(", ")}: ${message}`,
+    );
+    return [`${count} ${this.#noun}${count === 1 ? "" : "s"} rejected: ${reasons.join("; ")}${more}`];
   }
 }
 
