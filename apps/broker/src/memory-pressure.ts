@@ -1,3 +1,5 @@
+import { oldGenerationUse } from "@mon/base/node";
+import { heapUseMax } from "@mon/query-node";
 import { alignedInterval, memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
 import { beginReturningCollection } from "./garbage-collection.ts";
 
@@ -15,6 +17,8 @@ const checkMs = 250;
  * The last one may have met a large query, or a collection that was already running, and then returned nothing.
  */
 const repeatBytesPerCheck = 8 * 1024 * 1024;
+/** While the heap is full, collections are repeated this many times as often. */
+const fullHeapSpeedUp = 8;
 
 /**
  * Decides when to start a collection that returns memory to the operating system. V8 sees only its own heap, so it lets garbage
@@ -31,8 +35,12 @@ export class MemoryPressure {
     this.#limitBytes = limitBytes;
   }
 
-  /** Returns whether to start a collection now. Call it four times a second. */
-  shouldCollect(privateBytes: number): boolean {
+  /**
+   * Returns whether to start a collection now. Call it four times a second.
+   *
+   * @param isHeapFull - whether queries are being refused, perhaps only for the garbage of those that were ended
+   */
+  shouldCollect(privateBytes: number, isHeapFull = false): boolean {
     const limitBytes = this.#limitBytes;
     const growthBytes = Math.max(
       growthShareMin * limitBytes,
@@ -40,8 +48,9 @@ export class MemoryPressure {
     );
     const isRepeatDue = ++this.#checks * repeatBytesPerCheck >= privateBytes;
     const isDue =
-      privateBytes > pressureShare * limitBytes &&
-      (isRepeatDue || privateBytes > this.#leastBytes + growthBytes);
+      (isHeapFull && this.#checks * repeatBytesPerCheck * fullHeapSpeedUp >= privateBytes) ||
+      (privateBytes > pressureShare * limitBytes &&
+        (isRepeatDue || privateBytes > this.#leastBytes + growthBytes));
     if (isDue) this.#checks = 0;
     if (isDue || privateBytes < this.#leastBytes) this.#leastBytes = privateBytes;
     return isDue;
@@ -52,6 +61,7 @@ export class MemoryPressure {
 export function returnMemoryUnderPressure(): void {
   const pressure = new MemoryPressure(memoryLimitBytes());
   alignedInterval(() => {
-    if (pressure.shouldCollect(privateMemoryBytes())) beginReturningCollection();
+    if (pressure.shouldCollect(privateMemoryBytes(), oldGenerationUse() > heapUseMax))
+      beginReturningCollection();
   }, checkMs);
 }

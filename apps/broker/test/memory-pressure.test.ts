@@ -30,6 +30,14 @@ it("tries again after a while when a collection has returned nothing", () => {
   expect(collectionsAt([400, ...Array(200).fill(306)])).toEqual([400]);
 });
 
+it("collects soon while the heap is too full for queries, however much memory the machine has", () => {
+  const pressure = new MemoryPressure(64 * 1024 * MiB);
+  const checks = Array.from({ length: 20 }, (_, i) => i).filter(() =>
+    pressure.shouldCollect(320 * MiB, true),
+  );
+  expect(checks).toEqual([4, 9, 14, 19]);
+});
+
 it("collects sooner when little memory is left", () => {
   expect(collectionsAt([460, 470, 474, 480, 484])).toEqual([460, 474, 484]);
 });

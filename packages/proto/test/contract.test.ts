@@ -274,7 +274,7 @@ describe("services", () => {
       "mon.v1.RaftService/Exchange bidi_streaming",
       "mon.v1.RaftService/InstallSnapshot client_streaming",
       "mon.v1.ReplicaService/GetChanges unary",
-      "mon.v1.ReplicaService/GetLatest unary",
+      "mon.v1.ReplicaService/GetLatest server_streaming",
       "mon.v1.ReplicaService/GetReceipts unary",
       "mon.v1.ReplicaService/GetStoreSize unary",
       "mon.v1.ReplicaService/GivePieces unary",

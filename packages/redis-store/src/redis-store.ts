@@ -38,6 +38,7 @@ import type {
 import {
   BaseStore,
   countLabels,
+  type LatestControl,
   latestOfHosts,
   listHostsWhole,
   listMetricsInTurns,
@@ -370,12 +371,17 @@ export class RedisStore extends BaseStore implements CompleteStore {
   }
 
   /** Takes three round trips to each server for a page of hosts, and three more for the hosts whose series have changed. */
-  async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
+  async latest(
+    hostIds: readonly string[],
+    matchers?: CompiledMatchers,
+    _sinceMs?: number,
+    control?: LatestControl,
+  ): Promise<readonly HostLatest[]> {
     const { mirror } = this.#usable();
     const { catalogue, stored } = mirror;
     const latestOf = async (page: readonly string[]): Promise<HostLatest[]> => {
       await mirror.update(page.filter((hostId) => !catalogue.evicted.has(hostId)));
-      return latestOfHosts(catalogue, page, nextQueryTurn, stored, matchers);
+      return latestOfHosts(catalogue, page, nextQueryTurn, stored, matchers, undefined, control);
     };
     const pages: string[][] = [];
     for (let begin = 0; begin < hostIds.length; begin += hostsPerPage)

@@ -16,6 +16,7 @@ import type {
   HostsRequest,
   HostUsage,
   LabelCounts,
+  LatestControl,
   MetricEntry,
   PackResult,
   Partition,
@@ -59,8 +60,9 @@ export abstract class ForwardingStore implements Omit<CompleteStore, Own> {
     hostIds: readonly string[],
     matchers?: CompiledMatchers,
     sinceMs?: number,
+    control?: LatestControl,
   ): Promise<readonly HostLatest[]> {
-    return this.use((store) => store.latest(hostIds, matchers, sinceMs));
+    return this.use((store) => store.latest(hostIds, matchers, sinceMs, control));
   }
 
   hosts(request: HostsRequest): Promise<readonly HostEntry[]> {

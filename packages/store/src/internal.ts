@@ -30,7 +30,7 @@ export { type HostArchive, latestOfHosts, type StoredSeries } from "./catalogue/
 export { hostHash } from "./catalogue/host-hash.ts";
 export { listHostsWhole, listMatchingHosts } from "./catalogue/host-list.ts";
 export { HostState } from "./catalogue/host-state.ts";
-export { isKeyBefore } from "./catalogue/key-order.ts";
+export { isKeyBefore, unionByKey } from "./catalogue/key-order.ts";
 export { countHost, countLabels } from "./catalogue/label-counts.ts";
 export { listTargetsInMemory, listValuesInMemory } from "./catalogue/label-lists.ts";
 export { LabelTally } from "./catalogue/label-tally.ts";
@@ -219,6 +219,7 @@ export {
   type ImportReceipt,
   type Inventory,
   type LabelCounts,
+  type LatestControl,
   type LatestSample,
   type Maintenance,
   type MetadataAppender,

@@ -262,6 +262,13 @@ export interface HostLatest {
   readonly samples: readonly LatestSample[];
 }
 
+/** Bounds a read of last values. A store may ignore it. */
+export interface LatestControl {
+  /** Is called with the approximate memory of the result as it grows, and may throw to end the read. */
+  readonly hold?: ((bytes: number) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** Which hosts to list. */
 export interface HostsRequest {
   /** Only ids that start with this. */
@@ -483,6 +490,7 @@ export interface Inventory extends SeriesLister, HostLister {
     hostIds: readonly string[],
     matchers?: CompiledMatchers,
     sinceMs?: number,
+    control?: LatestControl,
   ): Promise<readonly HostLatest[]>;
   /** Metrics by name. @throws {StoreError} STORE_MATCHER_INVALID */
   metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]>;

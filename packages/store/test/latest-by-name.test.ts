@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import { Catalogue } from "../src/catalogue/catalogue.ts";
 import type { HostState } from "../src/catalogue/host-state.ts";
-import { isKeyBefore } from "../src/catalogue/key-order.ts";
+import { isKeyBefore, unionByKey } from "../src/catalogue/key-order.ts";
 import { SeriesFilter } from "../src/catalogue/series-filter.ts";
 import { inTurns, StepBudget } from "../src/catalogue/turns.ts";
 import { compileMatchers, fragmentFromSamples, seriesKey } from "../src/index.ts";
@@ -56,5 +56,27 @@ it("orders series as their keys do", () => {
   fc.assert(
     fc.property(series, series, (a, b) => isKeyBefore(a, b) === seriesKey(a) < seriesKey(b)),
     { seed: Number(process.env.SEED ?? 1), numRuns: 10_000 },
+  );
+});
+
+it("merges sorted lists of series as a map of their keys does", () => {
+  const listOf = (kind: 0 | 1) =>
+    fc
+      .uniqueArray(fc.tuple(fc.constantFrom("a", "a_b"), fc.constantFrom("", "1", "10", '"')), {
+        selector: String,
+      })
+      .map((pairs) =>
+        pairs
+          .map(([name, value]) => ({ name, labels: value === "" ? [] : [{ name: "k", value }], kind }))
+          .sort((a, b) => (seriesKey(a) < seriesKey(b) ? -1 : 1)),
+      );
+  fc.assert(
+    fc.property(listOf(0), listOf(1), (a, b) => {
+      const byKey = new Map([...a, ...b].map((series) => [seriesKey(series), series]));
+      expect(unionByKey(a, b, (_, other) => other)).toEqual(
+        [...byKey.keys()].sort().map((key) => byKey.get(key)),
+      );
+    }),
+    { seed: Number(process.env.SEED ?? 1), numRuns: 300 },
   );
 });

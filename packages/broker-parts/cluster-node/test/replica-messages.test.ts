@@ -1,16 +1,8 @@
 import { create } from "@bufbuild/protobuf";
 import { emptyClusterState } from "@mon/cluster";
-import { ReplicaColumnSchema, ReplicaStatusSchema } from "@mon/proto/internal";
-import { Kind } from "@mon/store";
+import { ReplicaStatusSchema } from "@mon/proto/internal";
 import { expect, it } from "vitest";
-import {
-  decodeIds,
-  encodeIds,
-  hostLatestMessage,
-  latestSampleOf,
-  replyOf,
-  statusMessage,
-} from "../src/copies/replica-messages.ts";
+import { decodeIds, encodeIds, replyOf, statusMessage } from "../src/copies/replica-messages.ts";
 
 it("names come as they went, and cut off ones are refused", () => {
   const ids = [
@@ -19,23 +11,6 @@ it("names come as they went, and cut off ones are refused", () => {
   ];
   expect(decodeIds(encodeIds(ids))).toEqual(ids);
   expect(() => decodeIds(encodeIds(ids).subarray(1))).toThrow(RangeError);
-});
-
-it("last values come as they went, NaNs bit for bit", () => {
-  const samples = [
-    { name: "up", labels: [], kind: Kind.counter, value: 1.5, flags: 1, timestampMs: 1_700_000_000_000 },
-    {
-      name: "nan",
-      labels: [],
-      kind: Kind.gauge,
-      value: Number.NaN,
-      flags: 0,
-      timestampMs: 9,
-      nan: { high: 0x7ff0_0000, low: 2 },
-    },
-  ];
-  const message = hostLatestMessage({ hostId: "web-1", lastSeenMs: 9, samples });
-  expect(message.samples!.map((each) => latestSampleOf(create(ReplicaColumnSchema, each)))).toEqual(samples);
 });
 
 it("a reply says what it is: an answer, a newer epoch with its rings, or why not now", () => {

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { nextQueryTurn } from "@mon/base/node";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -146,4 +147,32 @@ it("lets only small queries run while the heap is nearly full", () => {
   heapUse = 0.8;
   meter.hold(2 * MiB);
   expect(meter.peakBytes).toBe(5 * MiB);
+});
+
+it("ends running queries when the heap is nearly full, and rules only when that has not helped", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let heapUse = 0.8;
+  const runner = new QueryRunner({
+    limiter: new ConcurrencyLimiter(4, "queries"),
+    draining: new AbortController().signal,
+    limits: { samplesMax: 1e6 },
+    heapUse: () => heapUse,
+  });
+  const errors: string[] = [];
+  for (const api of ["query", "rule"]) {
+    runner
+      .begin({ api, text: "", timeoutMs: 60_000, isRule: api === "rule" })
+      .run(({ signal }) => once(signal, "abort"))
+      .catch((error) => errors.push(`${api} ${error.status} ${error.message.split(":")[0]}`));
+  }
+  const endedAt = async (use: number) => {
+    heapUse = use;
+    await vi.advanceTimersByTimeAsync(100);
+    return errors.splice(0);
+  };
+  expect(await endedAt(0.84)).toEqual([]);
+  expect(await endedAt(0.86)).toEqual(["query 503 the broker's heap is nearly full"]);
+  expect(await endedAt(0.93)).toEqual(["rule 503 the broker's heap is nearly full"]);
+  expect(vi.getTimerCount()).toBe(0);
 });

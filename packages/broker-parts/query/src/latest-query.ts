@@ -1,5 +1,5 @@
 import type { CompiledMatchers, HostLatest, Matcher } from "@mon/store";
-import type { Inventory, LatestSample } from "@mon/store/internal";
+import { HeldMemory, type Inventory, type LatestSample, type MemoryAccount } from "@mon/store/internal";
 import { invalidField } from "./errors.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
 import { type QueryControl, YieldBudget } from "./yield-budget.ts";
@@ -28,8 +28,10 @@ export interface LatestPage {
 
 /** Control of a latest query. */
 export interface LatestQueryOptions extends QueryControl {
-  /** Samples after which a page ends, between hosts. Default 200,000. */
+  /** Samples after which a page ends, between hosts. Default 50,000. */
   readonly samplesPerPage?: number;
+  /** Is charged for the values of the page. The caller releases them. */
+  readonly memory?: MemoryAccount | undefined;
 }
 
 /** How many hosts a request may name. */
@@ -47,6 +49,8 @@ const hostsPerLookupMax = 512;
 const samplesPerLookup = 4_096;
 /** The hosts that a stream lists first. Each page costs the store a pass over its index, so the later ones are as large as possible. */
 const firstPageSize = 2_000;
+/** The approximate memory of a last value in a page. One that another broker has sent has its own labels. */
+const keptSampleBytes = 300;
 
 /**
  * The last value of each series that matches, as it was stored, a page of hosts at a time. A page ends at `pageSize`
@@ -59,7 +63,7 @@ export async function queryLatest(
   request: LatestRequest,
   options: LatestQueryOptions = {},
 ): Promise<LatestPage> {
-  const { samplesPerPage = 200_000 } = options;
+  const { samplesPerPage = 50_000 } = options;
   if (!Number.isSafeInteger(samplesPerPage) || samplesPerPage < 1) {
     throw new RangeError(`expected samplesPerPage to be a whole number of at least 1, got ${samplesPerPage}`);
   }
@@ -73,10 +77,12 @@ export async function queryLatest(
     compiled,
     sinceMs: request.valuesSinceMs,
     budget,
+    memory: options.memory,
     roomLeft: () => samplesPerPage - samples,
   };
   for await (const { found, lastId } of lookUp(store, hostIds, lookup)) {
     for (const host of found) {
+      options.memory?.hold(keptSampleBytes * host.samples.length);
       hosts.push(host);
       samples += host.samples.length;
     }
@@ -98,13 +104,19 @@ export async function* streamLatest(
     readonly matchers: readonly Matcher[];
     readonly sinceMs: number;
   },
-  control: QueryControl,
+  control: Omit<LatestQueryOptions, "samplesPerPage">,
 ): AsyncGenerator<readonly HostLatest[]> {
   const { sinceMs } = request;
   const { matchers, compiled } = conditionsOf({ matchers: request.matchers });
   const budget = new YieldBudget(control);
   budget.assertNotCancelled();
-  const lookup = { compiled, sinceMs, budget, roomLeft: () => Number.POSITIVE_INFINITY };
+  const lookup = {
+    compiled,
+    sinceMs,
+    budget,
+    memory: control.memory,
+    roomLeft: () => Number.POSITIVE_INFINITY,
+  };
   for (let cursor: LatestRequest = { pageSize: firstPageSize }; ; ) {
     const { hostIds, next } =
       request.hostIds === undefined
@@ -120,6 +132,7 @@ interface Lookup {
   readonly compiled: CompiledMatchers;
   readonly sinceMs: number | undefined;
   readonly budget: YieldBudget;
+  readonly memory: MemoryAccount | undefined;
   /** Returns how many further samples the caller wants. */
   readonly roomLeft: () => number;
 }
@@ -128,7 +141,7 @@ interface Lookup {
 async function* lookUp(
   store: Inventory,
   hostIds: readonly string[],
-  { compiled, sinceMs, budget, roomLeft }: Lookup,
+  { compiled, sinceMs, budget, memory, roomLeft }: Lookup,
 ): AsyncGenerator<{ readonly found: readonly HostLatest[]; readonly lastId: string }> {
   for (let start = 0, count = hostsPerLookupMin; start < hostIds.length; ) {
     const looked = hostIds.slice(start, start + count);
@@ -139,7 +152,13 @@ async function* lookUp(
       if (budget.isSpent(1 + compiled.lastCost / costPerSample)) await budget.breathe();
     }
     const found: HostLatest[] = [];
-    for (const host of await store.latest(chosen, compiled, sinceMs)) {
+    using held = new HeldMemory(memory);
+    const hosts = await store
+      .latest(chosen, compiled, sinceMs, { hold: held.hold, signal: budget.signal })
+      .catch((error: unknown) => {
+        throw budget.errorFrom(error);
+      });
+    for (const host of hosts) {
       const matching: LatestSample[] = [];
       for (const sample of host.samples) {
         if (compiled.matchesSeries(sample)) matching.push(sample);

@@ -99,7 +99,7 @@ export class StoreSource implements QuerySource {
         label === "__name__" && selector.range !== undefined ? undefined : reads.labelValues(label, selector),
       nextSampleMs: (selector) => store.nextSampleMs(selector),
       snapshot: (request) => store.snapshot(request),
-      latest: (hostIds, matchers, sinceMs) => store.latest(hostIds, matchers, sinceMs),
+      latest: (...request) => store.latest(...request),
       hosts: (request) => store.hosts(request),
       metrics: (selector) => store.metrics(selector),
       labelCounts: (signal, memory) => store.labelCounts(signal, memory),

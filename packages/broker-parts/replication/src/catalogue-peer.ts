@@ -1,5 +1,5 @@
 import type { HostEntry, HostLatest, HostSeries, Matcher, SeriesSelector } from "@mon/store";
-import type { HostsRequest } from "@mon/store/internal";
+import type { HostsRequest, LatestControl } from "@mon/store/internal";
 import type { OfEpoch, PeerReply } from "./peer.ts";
 
 /** Requests the series that match a selector. */
@@ -21,6 +21,7 @@ export interface PeerLatestRequest extends OfEpoch {
   readonly matchers?: readonly Matcher[];
   /** Older values may be ignored. A member that has not owned a host for a while then need not load it from disk. */
   readonly sinceMs?: number | undefined;
+  readonly control?: LatestControl | undefined;
 }
 
 /** Requests a page of hosts. */

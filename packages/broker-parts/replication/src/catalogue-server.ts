@@ -56,9 +56,10 @@ export class CatalogueServer implements CataloguePeer {
     hostIds,
     matchers = [],
     sinceMs,
+    control,
   }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
     const { server, store } = this.#deps;
-    return server.answer(epoch, () => store.latest(hostIds, compileMatchers(matchers), sinceMs));
+    return server.answer(epoch, () => store.latest(hostIds, compileMatchers(matchers), sinceMs, control));
   }
 
   hosts({ epoch, request }: PeerHostsRequest): Promise<PeerReply<HostPage>> {

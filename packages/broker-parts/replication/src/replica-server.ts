@@ -1,6 +1,6 @@
 import type { Clock } from "@mon/base/internal";
 import { blockMs, type Partition, type TimeRange, type WriteFate } from "@mon/store";
-import type { LossExtent, Piece } from "@mon/store/internal";
+import type { LossExtent, OpenAccount, Piece } from "@mon/store/internal";
 import { writeFragments } from "@mon/store/internal";
 import { partitionChecksum } from "./checksum.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
@@ -31,8 +31,8 @@ import type { Readiness, RingView } from "./ring-view.ts";
 
 export interface ReplicaServerDeps {
   readonly store: ReplicaStore;
-  /** Replaces the store for scans, whose memory is limited. */
-  readonly reads?: Pick<ReplicaStore, "select">;
+  /** Limits the memory of the scans that bring no account of their own. */
+  readonly openAccount?: OpenAccount | undefined;
   readonly book: RingView;
   readonly clock: Clock;
   /** Is told of every write. */
@@ -69,7 +69,7 @@ const yieldMsMax = 10_000;
  */
 export class ReplicaServer implements Peer, ReadPeer {
   readonly #store: ReplicaStore;
-  readonly #reads: Pick<ReplicaStore, "select">;
+  readonly #openAccount: OpenAccount | undefined;
   readonly #book: RingView;
   readonly #clock: Clock;
   readonly #foreign: ForeignPartitions | undefined;
@@ -84,7 +84,7 @@ export class ReplicaServer implements Peer, ReadPeer {
 
   constructor(deps: ReplicaServerDeps, options: ReplicaServerOptions = {}) {
     this.#store = deps.store;
-    this.#reads = deps.reads ?? deps.store;
+    this.#openAccount = deps.openAccount;
     this.#book = deps.book;
     this.#clock = deps.clock;
     this.#foreign = deps.foreign;
@@ -146,9 +146,11 @@ export class ReplicaServer implements Peer, ReadPeer {
       yield refusal;
       return;
     }
+    using own = selector.memory === undefined ? this.#openAccount?.() : undefined;
+    const memory = selector.memory ?? own;
     // The digest of a block needs each series whole.
-    const selected = this.#reads.select({ ...selector, splitsHosts: true, openSeriesMax: undefined });
-    for await (const batch of scanBatches(selected, request, this.#book.topology.inForce)) {
+    const selected = this.#store.select({ ...selector, memory, splitsHosts: true, openSeriesMax: undefined });
+    for await (const batch of scanBatches(selected, request, this.#book.topology.inForce, memory)) {
       // Under a newer epoch, copies may have been handed over and removed before they were read.
       if (this.#book.epoch !== epoch) {
         yield this.#wrongEpoch();

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { LoopClock } from "../../../../tools/harness/loop-clock.ts";
 import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
-import type { CataloguePeer } from "../src/catalogue-peer.ts";
+import type { CataloguePeer, PeerLatestRequest, PeerSeriesRequest } from "../src/catalogue-peer.ts";
 import { CatalogueServer } from "../src/catalogue-server.ts";
 import { UnionCatalogue } from "../src/read/union-catalogue.ts";
 import { ReplicaServer } from "../src/replica-server.ts";
@@ -217,5 +217,21 @@ it("R23: merges lists that take several batches, which end at different hosts", 
   const { catalogue, missing, complain } = await members({ a, b, c: [] }, abc);
   const found = await collect(catalogue.series({}, complain));
   expect(found.map(({ hostId, series }) => [hostId, series.length])).toEqual(hostIds.map((id) => [id, 3]));
+  expect(missing).toEqual([]);
+});
+
+it("fails with the refusal of its memory, instead of giving a partial result", async () => {
+  const { peers, catalogue, missing, complain } = await members(spread, abc);
+  const refusal = new Error("no room");
+  const hold = () => {
+    throw refusal;
+  };
+  const greedy = {
+    latest: async ({ control }: PeerLatestRequest) => control!.hold!(1),
+    series: async ({ selector }: PeerSeriesRequest) => selector.memory!.hold(1),
+  } as unknown as CataloguePeer;
+  peers.set("a", greedy).set("b", greedy);
+  await expect(catalogue.latest(["web-1"], complain, [], undefined, { hold })).rejects.toBe(refusal);
+  await expect(collect(catalogue.series({ memory: { hold, release() {} } }, complain))).rejects.toBe(refusal);
   expect(missing).toEqual([]);
 });

@@ -5,6 +5,7 @@ import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../../tools/bench/random.ts";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import type { ReadPeer } from "../src/peer.ts";
 import { UnionReader, type UnionReaderOptions } from "../src/read/union-reader.ts";
 import { ReplicaServer } from "../src/replica-server.ts";
@@ -325,3 +326,33 @@ it.each([{ known: ["c"] }, { known: [] }])(
     for (const { values } of runs) expect(values.length).toBeLessThan(70);
   },
 );
+
+it("charges a scan for the runs that it holds, and fails with a refusal instead of giving a partial result", async () => {
+  const { members, book } = await cluster();
+  const peers = (nodeId: string) => members.find((member) => member.nodeId === nodeId)!.server;
+  const reader = new UnionReader({ book, peers, clock: new VirtualClock() });
+  const missing: string[] = [];
+  let [held, bytesMax] = [0, 1e6];
+  const memory = {
+    hold(bytes: number) {
+      if (held + bytes > bytesMax) throw new Error("no room");
+      held += bytes;
+    },
+    release(bytes: number) {
+      held -= bytes;
+    },
+  };
+  const scan = () =>
+    collect(
+      reader.scan(
+        { ...selector, memory },
+        (reasons) => void missing.push(...reasons),
+        async () => {},
+      ),
+    );
+  expect(await scan()).toHaveLength(hostIds.length);
+  expect(held).toBe(0);
+  bytesMax = 100;
+  await expect(scan()).rejects.toThrow("no room");
+  expect(missing).toEqual([]);
+});

@@ -1,6 +1,6 @@
 import type { CompiledMatchers } from "../matcher/matcher.ts";
 import type { Series } from "../sample/sample.ts";
-import type { HostLatest } from "../store.ts";
+import type { HostLatest, LatestControl } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { HostState } from "./host-state.ts";
 import { SeriesFilter } from "./series-filter.ts";
@@ -29,6 +29,8 @@ export interface HostArchive {
 /** Limits on the evicted hosts that are read in one batch, which bound a query's memory. A larger host is read alone. */
 const hostsPerRead = 256;
 const seriesPerRead = 16_384;
+/** The approximate memory of a last value while it is gathered. It shares its labels with the catalogue. */
+const latestSampleBytes = 220;
 
 /** Returns the end index of the batch of evicted hosts that starts at `begin`. */
 export function readEnd({ evicted }: Catalogue, hostIds: readonly string[], begin: number): number {
@@ -40,6 +42,14 @@ export function readEnd({ evicted }: Catalogue, hostIds: readonly string[], begi
     end++;
   }
   return end;
+}
+
+/** The approximate memory of a series of an evicted host while it is read back, with its decoded record. */
+const readBackSeriesBytes = 600;
+
+/** Estimates the memory that reading evicted hosts back takes. */
+export function readBackBytes({ evicted }: Catalogue, hostIds: readonly string[]): number {
+  return readBackSeriesBytes * hostIds.reduce((sum, hostId) => sum + (evicted.get(hostId)?.series ?? 0), 0);
 }
 
 /** Filters evicted hosts down to those with a matching series, in their order, so that the others need not be loaded. */
@@ -76,22 +86,34 @@ function textsOf({ onSeries }: CompiledMatchers): readonly string[] {
  * Returns the last values of hosts, in the given order, and omits unknown hosts and hosts without data. Evicted hosts are read
  * for this request only. It yields to the event loop every few milliseconds.
  *
- * @param breathe - yields to the event loop
+ * @param nextTurn - yields to the event loop
  * @param matchers - omits the series that fail a plain string comparison, and evicted hosts without a matching series
  * @param sinceMs - omits older values
  */
 export async function latestOfHosts(
   catalogue: Catalogue,
   hostIds: readonly string[],
-  breathe: () => Promise<void>,
+  nextTurn: (signal?: AbortSignal) => Promise<void>,
   archive: HostArchive,
   matchers?: CompiledMatchers,
   sinceMs?: number,
+  { hold, signal }: LatestControl = {},
 ): Promise<HostLatest[]> {
+  const breathe = async (): Promise<void> => {
+    await nextTurn(signal);
+    signal?.throwIfAborted();
+  };
+  /** The values of the current host that have been charged. */
+  let paid = 0;
+  const pay = (values: number): void => {
+    if (values > paid) hold?.(latestSampleBytes * (values - paid));
+    paid = Math.max(paid, values);
+  };
   const budget = new StepBudget();
   const filter = SeriesFilter.of(matchers, sinceMs);
   const latest: HostLatest[] = [];
   let readBack: Catalogue | undefined;
+  let readBackBytesMax = 0;
   /** The hosts of the last batch that was read from the archive. */
   let looked = new Set<string>();
   for (let i = 0; i < hostIds.length; ) {
@@ -104,6 +126,10 @@ export async function latestOfHosts(
         looked = new Set(evicted);
         const wanted =
           matchers === undefined ? evicted : await hostsThatMatch(archive, evicted, matchers, breathe);
+        // One batch is in memory at a time, so only the largest is charged.
+        const bytes = readBackBytes(catalogue, wanted);
+        if (bytes > readBackBytesMax) hold?.(bytes - readBackBytesMax);
+        readBackBytesMax = Math.max(readBackBytesMax, bytes);
         readBack = wanted.length === 0 ? undefined : await archive.read(wanted);
       }
       host = readBack?.host(hostId);
@@ -114,12 +140,14 @@ export async function latestOfHosts(
       // For most hosts, the overhead of a generator would exceed the work.
       found =
         steps === undefined
-          ? await inTurns(host.latestInTurns(budget, filter), breathe)
+          ? await inTurns(host.latestInTurns(budget, filter, pay), breathe)
           : host.latest(filter);
       if (steps !== undefined && budget.isOver(steps)) await breathe();
     }
     // If the host was evicted during a pause, it is looked up again.
     if (host?.isForgotten === true && catalogue.evicted.has(hostId)) continue;
+    pay(found?.samples.length ?? 0);
+    paid = 0;
     if (found !== undefined) latest.push(found);
     i++;
   }

@@ -164,12 +164,27 @@ export class HostState {
     return nameHashes.flatMap((nameHash) => dictionary.slotsOfName(nameHash));
   }
 
-  /** As {@link HostState.latest}, but with pauses, because a host may have tens of thousands of series. */
-  *latestInTurns(budget: StepBudget, filter?: SeriesFilter): InTurns<HostLatest> {
+  /**
+   * As {@link HostState.latest}, but with pauses, because a host may have tens of thousands of series.
+   *
+   * @param gathered - is called before each pause, with the number of values so far
+   */
+  *latestInTurns(
+    budget: StepBudget,
+    filter?: SeriesFilter,
+    gathered: (values: number) => void = () => {},
+  ): InTurns<HostLatest> {
     const steps = this.latestSteps(filter);
     for (let attempt = 0; steps === undefined && attempt < attemptsMax; attempt++) {
-      const samples = yield* this.#samplesInTurns(budget, filter);
-      if (samples !== undefined) return { hostId: this.hostId, lastSeenMs: this.lastSeenMs, samples };
+      const newest = new Map<number, LatestSample>();
+      const work = this.#samplesInTurns(newest, budget, filter);
+      let turn = work.next();
+      for (; turn.done !== true; turn = work.next()) {
+        gathered(newest.size);
+        yield;
+      }
+      if (turn.value !== undefined)
+        return { hostId: this.hostId, lastSeenMs: this.lastSeenMs, samples: turn.value };
     }
     if (budget.isOver(steps ?? turnSteps)) yield;
     return this.latest(filter);
@@ -177,11 +192,11 @@ export class HostState {
 
   /** Returns undefined if a series list was dropped or series numbers were reassigned during a pause. */
   *#samplesInTurns(
+    newest: Map<number, LatestSample>,
     budget: StepBudget,
     filter: SeriesFilter | undefined,
   ): InTurns<LatestSample[] | undefined> {
     const { generation } = this.#table;
-    const newest = new Map<number, LatestSample>();
     const hasChanged = (): boolean => this.#table.generation !== generation;
     for (const sample of [...this.unlistedLatest.values()]) {
       this.#addUnlisted(newest, sample, filter);

@@ -1,3 +1,4 @@
+import { isSameSeries } from "../chunk/series-list.ts";
 import { type Series, seriesKey } from "../sample/sample.ts";
 
 type Named = Pick<Series, "name" | "labels">;
@@ -20,6 +21,26 @@ export function isKeyBefore(a: Named, b: Named): boolean {
     return order < 0;
   }
   return seriesKey(a) < seriesKey(b);
+}
+
+/**
+ * Merges two lists that are sorted by key.
+ *
+ * @param choose - returns what is kept of a series that is in both
+ */
+export function unionByKey<T extends Series>(
+  a: readonly T[],
+  b: readonly T[],
+  choose: (a: T, b: T) => T,
+): T[] {
+  const union: T[] = [];
+  let i = 0;
+  let j = 0;
+  while (i < a.length && j < b.length) {
+    if (isSameSeries(a[i]!, b[j]!)) union.push(choose(a[i++]!, b[j++]!));
+    else union.push(isKeyBefore(a[i]!, b[j]!) ? a[i++]! : b[j++]!);
+  }
+  return union.concat(a.slice(i), b.slice(j));
 }
 
 function keyStartOf({ name, labels }: Named): string {

@@ -5,16 +5,18 @@
  */
 
 import { type CompiledMatchers, compileMatchers } from "../matcher/matcher.ts";
-import { type Series, seriesKey } from "../sample/sample.ts";
+import { HeldMemory } from "../read/held-memory.ts";
+import type { Series } from "../sample/sample.ts";
 import type { TimeRange } from "../sample/time-range.ts";
 import type { HostSeries, SeriesSelector } from "../store.ts";
 import { BitSet } from "./bit-set.ts";
 import type { Catalogue } from "./catalogue.ts";
-import { type HostArchive, hostsThatMatch, readEnd } from "./host-archive.ts";
+import { type HostArchive, hostsThatMatch, readBackBytes, readEnd } from "./host-archive.ts";
 import type { HostState } from "./host-state.ts";
+import { isKeyBefore } from "./key-order.ts";
 import { firstAfter, firstFrom, includes } from "./ordered-ids.ts";
 import type { SeriesTable } from "./series-table.ts";
-import { type InTurns, keySteps, lookSteps, StepBudget, sorted } from "./turns.ts";
+import { type InTurns, lookSteps, StepBudget, sorted } from "./turns.ts";
 
 /** Handling a match from the index, including sorting it, costs this many times as much as scanning one series of a host. */
 const hitCost = 64;
@@ -75,6 +77,8 @@ export async function* seriesReadBack(
     const hostIds = await hostsThatMatch(archive, evicted.slice(begin, end), query.matchers, pauseOrAbort);
     query.selector.signal?.throwIfAborted();
     if (hostIds.length === 0) continue;
+    using held = new HeldMemory(query.selector.memory);
+    held.hold(readBackBytes(catalogue, hostIds));
     const readBack = await archive.read(hostIds);
     query.selector.signal?.throwIfAborted();
     for (const found of selection(readBack, { ...query, hostIds })) {
@@ -310,11 +314,5 @@ function* candidatesOf(
 }
 
 function* inOrderOfKeys(series: readonly Series[], budget: StepBudget): InTurns<readonly Series[]> {
-  if (series.length < 2) return series;
-  const keyed: { one: Series; key: string }[] = [];
-  for (const one of series) {
-    keyed.push({ one, key: seriesKey(one) });
-    if (budget.isOver(keySteps)) yield;
-  }
-  return (yield* sorted(keyed, (a, b) => a.key < b.key, budget)).map(({ one }) => one);
+  return series.length < 2 ? series : yield* sorted(series, isKeyBefore, budget);
 }

@@ -1,4 +1,5 @@
 import { type Kind, type Series, seriesKey } from "../sample/sample.ts";
+import { isKeyBefore } from "./key-order.ts";
 import { hasInstance } from "./series-limits.ts";
 import type { SeriesTable } from "./series-table.ts";
 import { type InTurns, keySteps, type StepBudget, sorted } from "./turns.ts";
@@ -180,17 +181,11 @@ export class SeriesSet implements Iterable<Series> {
     const numbers = this.#copy().sort();
     const known = table.orders.find(numbers);
     if (known !== undefined) return this.numbers();
-    const keyed: { number: number; key: string }[] = [];
-    for (const number of numbers) {
-      // The series may have been removed during a pause.
-      if (table.has(number)) keyed.push({ number, key: seriesKey(table.at(number)) });
-      if (!budget.isOver(keySteps)) continue;
-      yield;
-      if (table.generation !== generation) return undefined;
-    }
-    const ordered = yield* sorted(keyed, (a, b) => a.key < b.key, budget);
+    // A series may be removed from the table during a pause. Keys would take several times the memory of the series.
+    const series = Array.from(numbers, (number) => table.at(number));
+    const places = yield* sorted([...numbers.keys()], (a, b) => isKeyBefore(series[a]!, series[b]!), budget);
     if (table.generation !== generation) return undefined;
-    const list = Int32Array.from(ordered, ({ number }) => number);
+    const list = Int32Array.from(places, (place) => numbers[place]!);
     if (this.#isOrdered || this.#numbers !== own || this.#size !== size) return list;
     this.#numbers = table.orders.made(numbers, () => list);
     this.#isOrdered = true;

@@ -34,6 +34,7 @@ import {
   type HostUsage,
   type ImportReceipt,
   type LabelCounts,
+  type LatestControl,
   type Loss,
   latestOfHosts,
   listMatchingHosts,
@@ -92,8 +93,8 @@ type State = "new" | "opening" | "open" | "closing" | "closed";
 
 /** Instant queries read the last values of this much time by default. */
 const recentMs = 300_000;
-/** Up to this many evicted hosts are read back in one batch. */
-const readBackHostsMax = 256;
+/** The size of one batch of evicted hosts that are read back. */
+const readBackMax = { hosts: 256, series: 16_384 } as const;
 /** Fragments that an import writes at once. */
 const importFragments = 500;
 
@@ -358,15 +359,21 @@ export abstract class EngineStore extends BaseStore {
   /** The last values of evicted hosts have to be read back, which costs as much as finding about twenty hosts in the indexes. */
   override get isLatestCostly(): boolean {
     const catalogue = this.#keeper.contents?.catalogue;
-    if (catalogue === undefined || catalogue.evicted.size <= readBackHostsMax) return false;
-    const recent = catalogue.evicted.within({ ...allTime, startMs: this.#deps.now() - recentMs }).length;
-    return recent > Math.max(readBackHostsMax, catalogue.hostsInMemory / 20);
+    if (catalogue === undefined) return false;
+    const { evicted, hostsInMemory } = catalogue;
+    if (evicted.size <= readBackMax.hosts && evicted.series <= readBackMax.series) return false;
+    const recent = evicted.within({ ...allTime, startMs: this.#deps.now() - recentMs });
+    return (
+      recent.length > Math.max(readBackMax.hosts, hostsInMemory / 20) ||
+      recent.some((hostId) => evicted.get(hostId)!.series > readBackMax.series)
+    );
   }
 
   async latest(
     hostIds: readonly string[],
     matchers?: CompiledMatchers,
     sinceMs?: number,
+    control?: LatestControl,
   ): Promise<readonly HostLatest[]> {
     const { catalogue, stored, retired } = this.#readable();
     const { evicted } = catalogue;
@@ -377,8 +384,8 @@ export abstract class EngineStore extends BaseStore {
     const wanted = hostIds.filter(
       (hostId) => !evicted.has(hostId) || (mayMatch && evicted.isWithin(hostId, range)),
     );
-    const listed = await latestOfHosts(catalogue, wanted, nextQueryTurn, stored, matchers, sinceMs);
-    return await latestWithRetired(retired, listed, hostIds, matchers, sinceMs);
+    const listed = await latestOfHosts(catalogue, wanted, nextQueryTurn, stored, matchers, sinceMs, control);
+    return await latestWithRetired(retired, listed, hostIds, matchers, sinceMs, control);
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {

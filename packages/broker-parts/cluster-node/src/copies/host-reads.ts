@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ReadReplicasRequest, ReadReplicasResponseSchema } from "@mon/proto/internal";
 import type { ReadPeer } from "@mon/replication";
 import { matchersOf } from "@mon/rpc";
-import { seriesMessage, statusMessage } from "./replica-messages.ts";
+import { bytesOf, seriesMessage, statusMessage } from "./replica-messages.ts";
 
 /**
  * Answers one request of `ReadReplicas` with a scan. Brokers of 0.5.0 read one timestamp of one host that way, to check whether they are
@@ -29,9 +29,4 @@ export async function* answerHostRead(
     }
   }
   yield { status: statusMessage({ status: "ok", epoch, value: undefined }), missing };
-}
-
-/** Returns the bytes of an array without copying. The wire is little-endian, and so is assumed of the machine. */
-function bytesOf({ buffer, byteOffset, byteLength }: Float64Array | Uint32Array): Uint8Array {
-  return new Uint8Array(buffer, byteOffset, byteLength);
 }

@@ -18,6 +18,8 @@ export interface PackedHost {
 const messageBytes = 196_608;
 /** The cost of encoding a series, expressed in bytes of samples. */
 const seriesBytes = 128;
+/** The approximate memory of the objects of a run without its labels, and of each view of its numbers. */
+const unpackedBytes = { series: 150, array: 100 } as const;
 /** A longer series is sent in several runs. */
 const runSamplesMax = 65_536;
 /** The empty array that stands for the samples of a series that is only listed. */
@@ -138,13 +140,14 @@ export class HostPacker {
  * Appends the hosts of a message to a list. The last host of the list may be continued.
  *
  * @param allocate - provides the memory for the samples
+ * @returns the approximate memory of what was appended
  * @throws {Error} when the message is malformed
  */
 export function unpackHosts(
   packed: PackedHosts,
   hosts: PackedHost[],
   allocate: (length: number) => Float64Array = (length) => new Float64Array(length),
-): void {
+): number {
   const texts: unknown = JSON.parse(packed.texts);
   if (!Array.isArray(texts)) throw new RangeError("texts: expected a JSON array");
   const index = new ByteReader(packed.index);
@@ -167,13 +170,24 @@ export function unpackHosts(
   };
   let timestampsMs: Float64Array = noNumbers;
   let skipped: Float64Array | undefined;
+  let labels: readonly Label[] = [];
+  let bytes = 2 * packed.texts.length + numbers.byteLength;
   while (index.remaining > 0) {
     const hostId = nextText();
     const name = nextText();
     // Kinds are numbered as on the wire; one of a newer version is kept as it is.
     const kind = index.varint() as Series["kind"];
-    const labels: Label[] = [];
-    for (let left = index.count(2); left > 0; left--) labels.push({ name: nextText(), value: nextText() });
+    const before = labels;
+    const own = new Array<Label>(index.count(2));
+    for (let i = 0; i < own.length; i++) {
+      const labelName = nextText();
+      const value = nextText();
+      // Neighbours have most labels in common.
+      const isRepeat = i < before.length && before[i]!.value === value && before[i]!.name === labelName;
+      own[i] = isRepeat ? before[i]! : { name: labelName, value };
+      bytes += isRepeat ? 8 : 48;
+    }
+    labels = own;
     const head = index.varint();
     const count = Math.floor(head / 4);
     const form = head % 4;
@@ -187,9 +201,11 @@ export function unpackHosts(
     const series = { name, labels, kind };
     const flags = form === forms.flagged ? new Uint32Array(nextNumbers(count)) : undefined;
     const values = nextNumbers(count);
+    bytes += unpackedBytes.series + (count === 0 ? 0 : (1 + form) * unpackedBytes.array);
     const { runs } = hosts.at(-1)!;
     if (flags !== undefined) runs.push({ series, timestampsMs, values, flags });
     else if (skipped !== undefined) runs.push({ series, timestampsMs, values, skipped });
     else runs.push({ series, timestampsMs, values });
   }
+  return bytes;
 }

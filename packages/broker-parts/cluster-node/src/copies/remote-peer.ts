@@ -32,12 +32,12 @@ import { HeldMemory } from "@mon/store/internal";
 import { refusalOf } from "../peers/flush-stream.ts";
 import { sizeOf } from "../peers/fragment-messages.ts";
 import type { PeerConnection } from "../peers/peer-clients.ts";
+import { latestReplyOf } from "./latest-messages.ts";
 import { type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import {
   decodeIds,
   encodeIds,
   heldPartitionOf,
-  latestSampleOf,
   partitionMessage,
   pieceMessage,
   pieceOf,
@@ -48,9 +48,6 @@ import {
 const timeoutMs = 10_000;
 /** The longer timeout for listing series or their last values, because the list may be large. */
 const listTimeoutMs = 60_000;
-
-/** The approximate memory of a series of a host that is being received, and merged with the lists of other brokers. */
-const listedSeriesBytes = 500;
 
 /** The gRPC client for writing and copying to another broker, and for its catalogue. Queries read samples with `scanOf`. */
 export class RemotePeer implements Peer, CataloguePeer {
@@ -168,19 +165,20 @@ export class RemotePeer implements Peer, CataloguePeer {
     const hosts = async function* (): AsyncGenerator<HostSeries> {
       const unpacked: PackedHost[] = [];
       using held = new HeldMemory(selector.memory);
-      let paidSeries = 0;
       try {
         for (
           let next: IteratorResult<ListSeriesResponse> = first;
           next.done !== true;
           next = await messages.next()
         ) {
-          if (next.value.packed !== undefined) unpackHosts(next.value.packed, unpacked);
+          if (next.value.packed === undefined) continue;
+          const bytes = unpackHosts(next.value.packed, unpacked);
+          held.hold(bytes);
           // The last host may continue in the next message.
-          const unpaid = (unpacked.at(-1)?.runs.length ?? 0) - paidSeries;
-          if (unpaid > 0) held.hold(listedSeriesBytes * unpaid);
-          paidSeries += Math.max(unpaid, 0);
+          if (unpacked.length < 2) continue;
           for (const host of unpacked.splice(0, unpacked.length - 1)) yield hostSeriesOf(host);
+          held.release();
+          held.hold(bytes);
         }
         yield* unpacked.map(hostSeriesOf);
       } finally {
@@ -190,28 +188,25 @@ export class RemotePeer implements Peer, CataloguePeer {
     return replyOf(status, hosts);
   }
 
-  async latest({
+  latest({
     epoch,
     hostIds,
     matchers,
     sinceMs,
+    control = {},
   }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
-    const { status, hosts } = await this.#client.getLatest(
+    const { signal } = control;
+    const responses = this.#client.getLatest(
       {
         caller: this.#caller(epoch),
         hosts: [...hostIds],
         matchers: matcherMessages(matchers),
         ...(sinceMs !== undefined && { sinceMs: BigInt(Math.floor(sinceMs)) }),
+        acceptsPacked: true,
       },
-      { timeoutMs: listTimeoutMs },
+      { timeoutMs: listTimeoutMs, ...(signal !== undefined && { signal }) },
     );
-    return replyOf(status, () =>
-      hosts.map(({ hostId, lastSeenMs, samples }) => ({
-        hostId,
-        lastSeenMs: Number(lastSeenMs),
-        samples: samples.map(latestSampleOf),
-      })),
-    );
+    return latestReplyOf(responses, control);
   }
 
   async hosts({ epoch, request }: PeerHostsRequest): Promise<PeerReply<HostPage>> {

@@ -2,8 +2,6 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { decodeState, emptyClusterState, encodeState } from "@mon/cluster";
 import type { CopyProgressSchema } from "@mon/proto";
 import type {
-  ReplicaColumn,
-  ReplicaHostLatestSchema,
   ReplicaPartition,
   ReplicaPartitionSchema,
   ReplicaPiece,
@@ -12,8 +10,8 @@ import type {
   ReplicaStatusSchema,
 } from "@mon/proto/internal";
 import type { ContentId, HandOverProgress, HeldPartition, PeerReply, Rings } from "@mon/replication";
-import type { HostLatest, Label, Partition, Series } from "@mon/store";
-import type { LatestSample, Piece } from "@mon/store/internal";
+import type { Label, Partition, Series } from "@mon/store";
+import type { Piece } from "@mon/store/internal";
 
 /** Converts the status of a reply to its wire form. */
 export function statusMessage(reply: PeerReply<unknown>): MessageInitShape<typeof ReplicaStatusSchema> {
@@ -139,62 +137,7 @@ export function copyProgressMessage(
   };
 }
 
-/** Converts a series from its wire form. */
-function seriesOf({ name, labels, kind }: ReplicaColumn): Series {
-  return {
-    name,
-    labels: labels.map((label) => ({ name: label.name, value: label.value })),
-    // Kinds are numbered as on the wire; one of a newer version is kept as it is.
-    kind: kind as Series["kind"],
-  };
-}
-
-/** Last values of a host, for the wire. */
-export function hostLatestMessage({
-  hostId,
-  lastSeenMs,
-  samples,
-}: HostLatest): MessageInitShape<typeof ReplicaHostLatestSchema> {
-  return {
-    hostId,
-    lastSeenMs: BigInt(lastSeenMs),
-    samples: samples.map(({ timestampMs, value, nan, flags, ...series }) => {
-      const bits = new DataView(new ArrayBuffer(20));
-      bits.setFloat64(0, timestampMs, true);
-      if (nan === undefined) bits.setFloat64(8, value, true);
-      else {
-        bits.setUint32(8, nan.low, true);
-        bits.setUint32(12, nan.high, true);
-      }
-      bits.setUint32(16, flags, true);
-      const bytes = new Uint8Array(bits.buffer);
-      return {
-        ...seriesMessage(series),
-        timestampsMs: bytes.subarray(0, 8),
-        values: bytes.subarray(8, 16),
-        flags: bytes.subarray(16),
-      };
-    }),
-  };
-}
-
-/** Converts a latest value from its wire form. @throws {RangeError} if it is truncated */
-export function latestSampleOf(column: ReplicaColumn): LatestSample {
-  const { timestampsMs, values, flags } = column;
-  if (timestampsMs.length !== 8 || values.length !== 8 || flags.length !== 4)
-    throw new RangeError("the latest value of a series does not hold exactly one sample");
-  const value = viewOf(values).getFloat64(0, true);
-  const sample = {
-    ...seriesOf(column),
-    timestampMs: viewOf(timestampsMs).getFloat64(0, true),
-    value,
-    flags: viewOf(flags).getUint32(0, true),
-  };
-  if (!Number.isNaN(value)) return sample;
-  const bits = viewOf(values);
-  return { ...sample, nan: { high: bits.getUint32(4, true), low: bits.getUint32(0, true) } };
-}
-
-function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, byteLength);
+/** Returns the bytes of an array without copying. The wire is little-endian, and so is assumed of the machine. */
+export function bytesOf({ buffer, byteOffset, byteLength }: Float64Array | Uint32Array): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, byteLength);
 }

@@ -12,17 +12,17 @@ import type {
 import type { CatalogueServer, CopyShares, PartsRequest, Receipt, ReplicaServer } from "@mon/replication";
 import { matchersOf } from "@mon/rpc";
 import type { Fragment } from "@mon/store";
-import type { CompleteStore, DictionaryStore, Piece } from "@mon/store/internal";
+import type { CompleteStore, DictionaryStore, OpenAccount, Piece } from "@mon/store/internal";
 import { conflictCheckOf, fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
 import { ReceivedSlots } from "../peers/received-slots.ts";
 import { callerIdOf, createWatchService, type WatchedDeps } from "../watches/peer-watch.ts";
 import { changesSince } from "./change-mirror.ts";
 import { answerHostRead } from "./host-reads.ts";
+import { latestMessages } from "./latest-messages.ts";
 import { HostPacker } from "./packed-hosts.ts";
 import {
   decodeIds,
   encodeIds,
-  hostLatestMessage,
   partitionMessage,
   partitionOf,
   pieceMessage,
@@ -41,6 +41,8 @@ export interface ReplicaServiceDeps extends WatchedDeps {
   readonly store: Pick<CompleteStore, "changes" | "setMetadata">;
   /** The memory budget for data from other brokers, which is separate from that for agents. */
   readonly budget: ByteBudget;
+  /** Limits the memory of the last values that other brokers read. */
+  readonly openAccount?: OpenAccount | undefined;
 }
 
 /** Maximum bytes of pieces in one response, whatever the request asks for. */
@@ -151,16 +153,18 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       yield { packed: packer.take() };
     },
 
-    async getLatest({ caller, hosts, matchers, sinceMs }, context) {
+    async *getLatest({ caller, hosts, matchers, sinceMs, acceptsPacked }, context) {
       const epoch = epochOf(caller, gate, context);
+      using memory = deps.openAccount?.();
+      const control = { hold: (bytes: number) => memory?.hold(bytes), signal: context.signal };
       const reply = await catalogue.latest({
         epoch,
         hostIds: hosts,
         matchers: matchersOf(matchers),
         ...(sinceMs !== undefined && { sinceMs: Number(sinceMs) }),
+        control,
       });
-      const status = statusMessage(reply);
-      return reply.status === "ok" ? { status, hosts: reply.value.map(hostLatestMessage) } : { status };
+      yield* latestMessages(reply, acceptsPacked, control);
     },
 
     getChanges({ caller, logId, change }, context) {

@@ -179,7 +179,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     const foreign = new ForeignPartitions(nodeId, store);
     const reads = meteredReads(store, deps.openAccount);
     const server = new ReplicaServer({
-      reads,
+      openAccount: deps.openAccount,
       foreign,
       store,
       book,
@@ -318,6 +318,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       ...this.receiver,
       catalogue: this.#catalogueServer,
       storeSize: this.#deps.storeSize,
+      openAccount: this.#deps.openAccount,
       shares: this.#shares,
       store,
       watchHub,
@@ -347,6 +348,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       scan: (request) => scanOf(this.#readPeer(id).client(ReplicaService), cluster.nodeId, request),
     });
     return new UnionView({
+      openAccount: this.#deps.openAccount,
       reader: new UnionReader(
         {
           book: view,

@@ -12,7 +12,7 @@ import type {
 } from "@mon/proto/internal";
 import type { PeerReply, PeerRuns, PeerScanRequest } from "@mon/replication";
 import { matcherMessages, matchersOf } from "@mon/rpc";
-import { type Reduction, reductionKinds, Slabs, usefulReduction } from "@mon/store/internal";
+import { HeldMemory, type Reduction, reductionKinds, Slabs, usefulReduction } from "@mon/store/internal";
 import { HostPacker, type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import { replyOf, statusMessage } from "./replica-messages.ts";
 
@@ -64,10 +64,11 @@ export async function* scanOf(
   };
   const slabs = new Slabs();
   let hosts: PackedHost[] = [];
+  using held = new HeldMemory(selector.memory);
   for await (const response of client.scanReplicas(request, { ...(signal && { signal }) })) {
     const { packed, status, missing, digests, targets, largeHost } = response;
     await nextQueryTurn(signal);
-    if (packed !== undefined) unpackHosts(packed, hosts, slabs.allocate);
+    if (packed !== undefined) held.hold(unpackHosts(packed, hosts, slabs.allocate));
     if (status === undefined) continue;
     yield replyOf(status, () => ({
       hosts: digests === undefined ? hosts : withDigests(hosts, digests),
@@ -77,6 +78,7 @@ export async function* scanOf(
     }));
     hosts = [];
     slabs.reuse();
+    held.release();
   }
 }
 

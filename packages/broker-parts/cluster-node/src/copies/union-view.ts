@@ -11,12 +11,22 @@ import type {
   SampleSelector,
   SeriesSelector,
 } from "@mon/store";
-import type { ChangeLog, HostShare, HostsRequest, RangeSelection, SeriesTarget } from "@mon/store/internal";
+import type {
+  ChangeLog,
+  HostShare,
+  HostsRequest,
+  LatestControl,
+  RangeSelection,
+  SeriesTarget,
+} from "@mon/store/internal";
+import { type MeteredReads, meteredReads, type OpenAccount } from "@mon/store/internal";
 
 /** What a view reads from. */
 export interface UnionViewDeps {
   readonly reader: UnionReader;
   readonly catalogue: UnionCatalogue;
+  /** Limits the memory of the reads that bring no account of their own. */
+  readonly openAccount?: OpenAccount | undefined;
   readonly shares: Pick<CopyShares, "plan">;
   /** The changes of all members' stores; undefined when one does not answer. */
   readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
@@ -30,10 +40,21 @@ export interface UnionViewDeps {
 export class UnionView extends BaseView implements QueryView {
   readonly missing: Set<string> = new Set<string>();
   readonly #deps: UnionViewDeps;
+  readonly #reads: MeteredReads;
 
   constructor(deps: UnionViewDeps) {
     super();
     this.#deps = deps;
+    const { catalogue, reader } = deps;
+    this.#reads = meteredReads(
+      {
+        series: (selector) => catalogue.series(selector, this.#complain),
+        targets: (selector) => catalogue.targets(selector, this.#complain),
+        labelValues: (label, selector) => catalogue.labelValues(label, selector, this.#complain),
+        select: (selector) => reader.scan(selector, this.#complain, () => nextQueryTurn(selector.signal)),
+      },
+      deps.openAccount,
+    );
   }
 
   override async askChanges(signal: AbortSignal): Promise<ChangeLog | undefined> {
@@ -51,22 +72,25 @@ export class UnionView extends BaseView implements QueryView {
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
     await this.#begin();
-    yield* this.#deps.catalogue.series(selector, this.#complain);
+    yield* this.#reads.series(selector);
   }
 
   override async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
     await this.#begin();
-    return this.#deps.catalogue.targets(selector, this.#complain);
+    return this.#reads.targets(selector);
   }
 
-  override async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[]> {
+  override async labelValues(
+    label: string,
+    selector: SeriesSelector,
+  ): Promise<readonly string[] | undefined> {
     await this.#begin();
-    return this.#deps.catalogue.labelValues(label, selector, this.#complain);
+    return this.#reads.labelValues(label, selector);
   }
 
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     await this.#begin();
-    yield* this.#deps.reader.scan(selector, this.#complain, () => nextQueryTurn(selector.signal));
+    yield* this.#reads.select(selector);
     this.#noteDoubt();
   }
 
@@ -74,9 +98,10 @@ export class UnionView extends BaseView implements QueryView {
     hostIds: readonly string[],
     matchers?: CompiledMatchers,
     sinceMs?: number,
+    control?: LatestControl,
   ): Promise<readonly HostLatest[]> {
     await this.#begin();
-    return this.#deps.catalogue.latest(hostIds, this.#complain, matchers?.source, sinceMs);
+    return this.#deps.catalogue.latest(hostIds, this.#complain, matchers?.source, sinceMs, control);
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {

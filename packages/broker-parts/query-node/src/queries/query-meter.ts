@@ -2,6 +2,7 @@ import { oldGenerationUse } from "@mon/base/node";
 import { QueryError } from "@mon/query";
 import type { MemoryAccount } from "@mon/store/internal";
 import { ApiError } from "../api-error.ts";
+import { heapFull, heapUseMax } from "./heap-guard.ts";
 
 /** The state of a {@link QueryMeter}, which the main thread and a worker share. */
 export interface MeterState {
@@ -26,12 +27,6 @@ const guaranteedBytes = 4 * MiB;
 /** The indexes of the counters of units. */
 const held = 0;
 const peak = 1;
-
-/**
- * Above this share of the heap, no query may grow beyond {@link guaranteedBytes}. Hosts and queries can reach their limits together, and
- * the heap has no room for both. V8 collects when garbage fills half of the free heap, so 70 % is live by then.
- */
-const heapUseMax = 0.85;
 
 /**
  * Counts the samples and the memory of one evaluation, and enforces the broker's limit on the memory of queries. Node's
@@ -117,10 +112,7 @@ export class QueryMeter implements MemoryAccount, Disposable {
       throw this.refusal;
     }
     if (own * unitBytes > guaranteedBytes && this.#heapUse(units * unitBytes) > heapUseMax) {
-      this.refusal = new ApiError(
-        "unavailable",
-        "the broker's heap is nearly full: ask for fewer series, try again when other queries have ended, or give the broker more memory",
-      );
+      this.refusal = heapFull();
       throw this.refusal;
     }
     if (this.#add(units) * unitBytes > bytesMax && own * unitBytes > guaranteedBytes && !isRule) {

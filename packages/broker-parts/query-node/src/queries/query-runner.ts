@@ -1,3 +1,4 @@
+import { oldGenerationUse } from "@mon/base/node";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import type { PartBrokers } from "../parts/part-call.ts";
 import { QueryMeter, unitBytes } from "./query-meter.ts";
@@ -17,6 +18,8 @@ export interface QueryRunnerDeps {
   readonly limits: QueryLimits;
   /** Without it, all queries run on the main thread. */
   readonly workers?: QueryWorkers | undefined;
+  /** Returns the used share of the heap. By default it is measured. */
+  readonly heapUse?: () => number;
   /** Called once for each query, when it has ended. */
   readonly onEnd?: (query: RunningQuery) => void;
 }
@@ -77,6 +80,7 @@ export class QueryRunner {
       waitForTrial: (signal) => this.#waitForTrial(call.text, signal),
       draining,
       memory: this.#memory(),
+      heapUse: this.#deps.heapUse ?? oldGenerationUse,
       onEnd: (ended) => {
         if (this.running.delete(ended)) this.#deps.onEnd?.(ended);
       },

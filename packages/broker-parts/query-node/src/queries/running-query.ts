@@ -4,6 +4,7 @@ import { registerQuery } from "@mon/base/node";
 import { type Caller, type ConcurrencyLimiter, stopping } from "@mon/rpc";
 import { ApiError } from "../api-error.ts";
 import { childOf, ended, follow, timedOut } from "./abort.ts";
+import { heapFull, watchHeap } from "./heap-guard.ts";
 import { QueryMeter } from "./query-meter.ts";
 
 /** Describes a query that has arrived. */
@@ -35,6 +36,8 @@ export interface RunningQueryDeps {
   readonly waitForTrial: (signal: AbortSignal) => Promise<() => void>;
   readonly draining: AbortSignal;
   readonly memory: { readonly total: Int32Array<SharedArrayBuffer>; readonly bytesMax: number };
+  /** Returns the used share of the heap. */
+  readonly heapUse: () => number;
   readonly onEnd: (query: RunningQuery) => void;
 }
 
@@ -172,12 +175,16 @@ export class RunningQuery implements Disposable {
     if (!this.#isWorking) this.#release();
   }
 
-  /** Aborts the query at its timeout, or when the broker drains. Returns a function that undoes this. */
+  /** Aborts the query at its timeout, when the heap is nearly full, or when the broker drains. Returns a function that undoes this. */
   #setDeadline(): () => void {
     const timer = setTimeout(() => this.#abort.abort(timedOut), this.call.timeoutMs);
     const unfollow = this.call.ignoresDraining ? undefined : follow(this.#deps.draining, this.#abort);
+    const unwatch = watchHeap(this.#deps.heapUse, this.call.isRule ?? false, () => {
+      if (this.state !== "waiting") this.#abort.abort(heapFull());
+    });
     return () => {
       clearTimeout(timer);
+      unwatch();
       unfollow?.();
     };
   }

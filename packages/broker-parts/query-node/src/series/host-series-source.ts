@@ -353,7 +353,7 @@ export class HostSeriesSource implements SeriesSource {
     shared: SharedInstances,
   ): AsyncGenerator<StoredBatch> {
     const { afterMs, untilMs, memory, signal } = request;
-    const control = { breathe: () => this.#breathe(signal), ...(signal && { signal }) };
+    const control = { breathe: () => this.#breathe(signal), memory, ...(signal && { signal }) };
     const { startMs, endMs } = rangeOf(afterMs, untilMs);
     if ("noteLosses" in this.#view) this.#view.noteLosses({ startMs, endMs });
     const unreadIds: string[] = [];

@@ -1,5 +1,5 @@
 import type { HostRuns, SeriesRun } from "@mon/store";
-import { SamplePicker } from "@mon/store/internal";
+import { HeldMemory, type MemoryAccount, SamplePicker } from "@mon/store/internal";
 import type { DigestRequest, PeerRuns, PeerScanRequest } from "../peer.ts";
 import type { Placement } from "../topology.ts";
 import { BlockDigester } from "./block-digests.ts";
@@ -8,6 +8,8 @@ import { BlockDigester } from "./block-digests.ts";
 const batchSize = { readMax: 262_144, sentMax: 49_152, perSeries: 32 } as const;
 /** Each shard searches all series of its host again, so it must hold at least this many samples for each of them. */
 const shardSamplesPerSeries = 256;
+/** The approximate memory of a run with its series, without its samples. */
+const runBytes = 300;
 
 /**
  * Groups what a member has selected into the batches of a scan, of which there is at least one. A batch has whole hosts. While a large
@@ -17,7 +19,11 @@ export async function* scanBatches(
   selected: AsyncIterable<HostRuns>,
   { digests, hostSamplesMax = Number.POSITIVE_INFINITY }: PeerScanRequest,
   placement: Placement,
+  memory?: MemoryAccount,
 ): AsyncGenerator<PeerRuns> {
+  using held = new HeldMemory(memory);
+  /** Only the largest host is charged, because a batch with several hosts is small. */
+  let paidRuns = 0;
   const picker = new SamplePicker(digests?.reduction);
   const digester = digests && new BlockDigester(digests.endMs, omitsFor(digests, placement), picker);
   let batch: Batch | undefined;
@@ -37,6 +43,9 @@ export async function* scanBatches(
     host ??= new OpenHost(result.hostId, hostSamplesMax, digester && []);
     batch.read += sizeOf(result.runs);
     host.add(digester?.digest(result, host.digests).runs ?? result.runs);
+    const runs = host.runs?.length ?? 0;
+    if (runs > paidRuns) held.hold(runBytes * (runs - paidRuns));
+    paidRuns = Math.max(paidRuns, runs);
     // The digester has copied what is sent.
     if (digester !== undefined) result.release?.();
   }

@@ -5,17 +5,19 @@ import {
   type HostLatest,
   type HostSeries,
   type Matcher,
+  type Series,
   type SeriesSelector,
-  seriesKey,
 } from "@mon/store";
 import {
   allTime,
   type HostsRequest,
-  isSameSeries,
+  isKeyBefore,
+  type LatestControl,
   type LatestSample,
   type LossExtent,
   type SeriesTarget,
   textOf,
+  unionByKey,
 } from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";
 import type { CataloguePeer, CataloguePeersById, HostPage, PeerSeriesRequest } from "../catalogue-peer.ts";
@@ -24,6 +26,7 @@ import { ReplicationError } from "../errors.ts";
 import type { PeerReply } from "../peer.ts";
 import type { RingView } from "../ring-view.ts";
 import type { Holders } from "../topology.ts";
+import { ReaderMemory } from "./reader-memory.ts";
 
 export interface UnionCatalogueDeps {
   readonly book: RingView;
@@ -108,11 +111,13 @@ export class UnionCatalogue {
   }
 
   async *#list(request: Omit<PeerSeriesRequest, "epoch">, complain: Complain): AsyncGenerator<HostSeries> {
+    const memory = request.selector.memory && new ReaderMemory(request.selector.memory);
+    const selector = { ...request.selector, ...(memory && { memory }) };
     const { values, absent, holders } = await this.#ask(
-      (peer, epoch) => peer.series({ epoch, ...request }),
-      request.selector.signal,
+      (peer, epoch) => peer.series({ epoch, ...request, selector }),
+      selector.signal,
     );
-    const { range = allTime, hostIds, signal } = request.selector;
+    const { range = allTime, hostIds, signal } = selector;
     const lost = this.#damaged(values, { range, hostIds });
     const reliance = { signal, holders, absentIds: new Set([...absent.keys(), ...lost.keys()]) };
     const streams: Stream[] = [];
@@ -123,8 +128,9 @@ export class UnionCatalogue {
       for (;;) {
         if (streams.some(({ needsBatch }) => needsBatch)) {
           await Promise.all(streams.map((stream) => stream.fill(lost)));
-          await this.#deps.nextQueryTurn?.(request.selector.signal);
+          await this.#deps.nextQueryTurn?.(signal);
         }
+        memory?.throwIfRefused();
         const hostId = leastHost(streams);
         if (hostId === undefined) break;
         const there = streams.filter((stream) => stream.head?.hostId === hostId);
@@ -147,9 +153,17 @@ export class UnionCatalogue {
     complain: Complain,
     matchers: readonly Matcher[] = [],
     sinceMs?: number,
+    { hold, signal }: LatestControl = {},
   ): Promise<readonly HostLatest[]> {
     if (hostIds.length === 0) return [];
-    const answers = await this.#ask((peer, epoch) => peer.latest({ epoch, hostIds, matchers, sinceMs }));
+    const memory = new ReaderMemory({ ...(hold && { hold }) });
+    const control = { hold: memory.hold, signal };
+    const answers = await this.#ask(
+      (peer, epoch) => peer.latest({ epoch, hostIds, matchers, sinceMs, control }),
+      signal,
+    );
+    signal?.throwIfAborted();
+    memory.throwIfRefused();
     const range = { ...allTime, startMs: sinceMs ?? allTime.startMs };
     this.#complain(answers, complain, this.#damaged(answers.values, { range, hostIds }));
     const byHost = new Map<string, HostLatest[]>();
@@ -165,11 +179,11 @@ export class UnionCatalogue {
     for (const hostId of hostIds) {
       const found = byHost.get(hostId);
       if (found === undefined) continue;
-      merged.push(newestOf(hostId, found));
+      merged.push(newestOf(found));
       for (const { samples } of found) series += samples.length;
       if (series < batchSeries) continue;
       series = 0;
-      await this.#deps.nextQueryTurn?.();
+      await this.#deps.nextQueryTurn?.(signal);
     }
     return merged;
   }
@@ -331,39 +345,23 @@ function leastHost(streams: readonly Stream[]): string | undefined {
   return least;
 }
 
-/** Merges the members' series lists of one host, without duplicates. */
+/** Merges the members' series lists of one host, without duplicates. Lists of targets and of values are not in order of key. */
 function unionOf(hosts: readonly HostSeries[]): HostSeries {
-  const [first, ...others] = hosts;
-  const isEqual = ({ series }: HostSeries): boolean =>
-    series.length === first!.series.length &&
-    series.every((one, i) => one.kind === first!.series[i]!.kind && isSameSeries(one, first!.series[i]!));
-  if (others.every(isEqual)) return first!;
-  const byKey = new Map(first!.series.map((series) => [seriesKey(series), series]));
-  for (const { series } of others) {
-    for (const one of series) {
-      const key = seriesKey(one);
-      const known = byKey.get(key);
-      if (known === undefined || one.kind < known.kind) byKey.set(key, one);
-    }
-  }
-  const keys = [...byKey.keys()].sort();
-  return { hostId: first!.hostId, series: keys.map((key) => byKey.get(key)!) };
+  const sorted = ({ series }: HostSeries): Series[] =>
+    series.toSorted((a, b) => (isKeyBefore(a, b) ? -1 : 1));
+  return hosts.reduce((a, b) => ({
+    hostId: a.hostId,
+    series: unionByKey(sorted(a), sorted(b), (one, other) => (other.kind < one.kind ? other : one)),
+  }));
 }
 
 /** Picks the newest value of each series. Ties are broken as in the fold of samples (R4). */
-function newestOf(hostId: string, found: readonly HostLatest[]): HostLatest {
-  const samples = new Map<string, LatestSample>();
-  let lastSeenMs = 0;
-  for (const host of found) {
-    lastSeenMs = Math.max(lastSeenMs, host.lastSeenMs);
-    for (const sample of host.samples) {
-      const key = seriesKey(sample);
-      const known = samples.get(key);
-      if (known === undefined || isNewer(sample, known)) samples.set(key, sample);
-    }
-  }
-  const keys = [...samples.keys()].sort();
-  return { hostId, lastSeenMs, samples: keys.map((key) => samples.get(key)!) };
+function newestOf(hosts: readonly HostLatest[]): HostLatest {
+  return hosts.reduce((a, b) => ({
+    hostId: a.hostId,
+    lastSeenMs: Math.max(a.lastSeenMs, b.lastSeenMs),
+    samples: unionByKey(a.samples, b.samples, (one, other) => (isNewer(other, one) ? other : one)),
+  }));
 }
 
 function isNewer(a: LatestSample, b: LatestSample): boolean {

@@ -1,7 +1,8 @@
 import { blockMs, type HostRuns, type SampleSelector } from "@mon/store";
-import { isInSubset } from "@mon/store/internal";
+import { HeldMemory, isInSubset } from "@mon/store/internal";
 import { firstMismatch } from "./block-digests.ts";
 import { CopyJoiner } from "./copy-joiner.ts";
+import { ReaderMemory } from "./reader-memory.ts";
 import { type RoundOptions, ScanRound } from "./scan-round.ts";
 import type { Complain } from "./union-catalogue.ts";
 import type { UnionReaderDeps } from "./union-reader-deps.ts";
@@ -39,11 +40,14 @@ const instantMsMax = 8.64e15;
 
 /** After this many digest mismatches in a scan, the next one makes all members send everything. */
 const mismatchesMax = 2;
+/** The approximate memory of a joined run, without its samples. */
+const joinedRunBytes = 250;
 
 /** What all rounds of one scan share. */
 interface ScanContext {
   readonly complain: Complain;
   readonly breathe: () => Promise<void>;
+  readonly memory: ReaderMemory | undefined;
   /** The members that have failed, with the reason. They are not waited for again. */
   readonly failures: Map<string, string>;
 }
@@ -90,9 +94,10 @@ export class UnionReader {
       for (const reason of unreported) reported.add(reason);
       if (unreported.length > 0) complain(unreported);
     };
+    const memory = selector.memory && new ReaderMemory(selector.memory);
     yield* this.#merge(
-      { ...selector, range: { startMs, endMs } },
-      { complain: complainOnce, breathe, failures: new Map() },
+      { ...selector, range: { startMs, endMs }, ...(memory && { memory }) },
+      { complain: complainOnce, breathe, memory, failures: new Map() },
     );
   }
 
@@ -113,6 +118,7 @@ export class UnionReader {
       for (;;) {
         while (round.needsBatch) await round.fill();
         selector.signal?.throwIfAborted();
+        context.memory?.throwIfRefused();
         if (this.#deps.book.epoch > round.epoch && roundsLeft > 1) {
           roundsLeft--;
           failures.clear();
@@ -147,6 +153,8 @@ export class UnionReader {
           continue;
         }
         const members = copies.flatMap(({ runs }) => (runs.length === 0 ? [] : [runs]));
+        using held = new HeldMemory(context.memory);
+        held.hold(joinedRunBytes * Math.max(0, ...members.map(({ length }) => length)));
         let isCurrent = true;
         const release = (): void => {
           if (isCurrent) joiner.reuseMemory();

@@ -1,9 +1,9 @@
 import type { Labels } from "@mon/promql";
 import { hostLabels } from "@mon/promql/internal";
-import { InstancePlaces, partitionByLabels, type SeriesSelection } from "@mon/query-node";
-import type { SeriesSelector } from "@mon/store";
-import type { SeriesLister } from "@mon/store/internal";
-import { isHistogramPart, withoutPartLabel } from "@mon/store/internal";
+import { InstancePlaces, type LabelPart, partitionByLabels, type SeriesSelection } from "@mon/query-node";
+import type { HostSeries, SeriesSelector } from "@mon/store";
+import type { MemoryAccount, SeriesLister } from "@mon/store/internal";
+import { HeldMemory, isHistogramPart, withoutPartLabel } from "@mon/store/internal";
 
 /** Some series of an export that are read together, one window of time after another. */
 export interface ExportPart {
@@ -28,6 +28,9 @@ const seriesHeldMax = 2_000;
 /** Maximum size of a part with several hosts. It bounds the index entries that a store holds for one read. */
 const partMax = { hosts: 1_000, series: 50_000 } as const;
 
+/** The approximate memory of a label set with its key. */
+const labelSetBytes = 400;
+
 const noNames: ReadonlySet<string> = new Set();
 
 /**
@@ -39,7 +42,11 @@ const noNames: ReadonlySet<string> = new Set();
 export async function* planExport(
   view: SeriesLister,
   selection: SeriesSelection,
-  { mergesHosts, signal }: { readonly mergesHosts: boolean; readonly signal: AbortSignal },
+  {
+    mergesHosts,
+    memory,
+    signal,
+  }: Pick<SeriesSelector, "memory"> & { readonly mergesHosts: boolean; readonly signal: AbortSignal },
 ): AsyncGenerator<ExportPart> {
   const seriesOfHost = new Map<string, number>();
   const seriesOfMergedName = new Map<string, number>();
@@ -71,13 +78,13 @@ export async function* planExport(
       share,
     };
     if (part.seriesHeld <= seriesHeldMax) yield part;
-    else yield* divided(view, part, { hostIds, signal });
+    else yield* divided(view, part, { hostIds, signal }, memory);
   }
   for (const name of [...skippedNames].sort()) {
     const named = selection.and([{ label: "__name__", type: "=", value: name }]);
     const share = seriesOfMergedName.get(name)! / total;
     const part = { selection: named, hostIds: undefined, skippedNames: noNames, isMerged: true, share };
-    yield* divided(view, part, { signal });
+    yield* divided(view, part, { signal }, memory);
   }
 }
 
@@ -104,17 +111,30 @@ async function* divided(
   view: SeriesLister,
   whole: Omit<ExportPart, "seriesHeld">,
   scope: Omit<SeriesSelector, "matchers">,
+  memory: MemoryAccount | undefined,
 ): AsyncGenerator<ExportPart> {
+  const parts = await partsOf(whole.selection.list(view, scope), memory);
+  const total = parts.reduce((sum, { series }) => sum + series, 0);
+  for (const { matchers, series } of parts) {
+    const share = (whole.share * series) / Math.max(total, 1);
+    yield { ...whole, selection: whole.selection.and(matchers), seriesHeld: Math.max(series, 1), share };
+  }
+}
+
+/** Returns all parts at once, so that the label sets are not in memory while the samples are read. */
+async function partsOf(
+  hosts: AsyncIterable<HostSeries>,
+  memory: MemoryAccount | undefined,
+): Promise<LabelPart[]> {
+  using held = new HeldMemory(memory);
   const labelSets = new Map<string, Labels>();
-  for await (const { hostId, series } of whole.selection.list(view, scope)) {
+  for await (const { hostId, series } of hosts) {
+    held.hold(labelSetBytes * series.length);
     for (const one of series) {
       const labels = hostLabels(hostId, one);
       // A histogram is listed once for each of its parts, which must be read together.
       labelSets.set(labels.key, isHistogramPart(one) ? hostLabels(hostId, withoutPartLabel(one)) : labels);
     }
   }
-  for (const { matchers, series } of partitionByLabels([...labelSets.values()], seriesHeldMax)) {
-    const share = (whole.share * series) / Math.max(labelSets.size, 1);
-    yield { ...whole, selection: whole.selection.and(matchers), seriesHeld: Math.max(series, 1), share };
-  }
+  return [...partitionByLabels([...labelSets.values()], seriesHeldMax)];
 }

@@ -4,7 +4,7 @@ import { hostLabels, type JoinedRun, joinParts, mixedWarning, valueCountOf } fro
 import type { QueryView } from "@mon/query";
 import type { SeriesSelection } from "@mon/query-node";
 import { type Series, seriesKey, type TimeRange } from "@mon/store";
-import { isHistogramPart } from "@mon/store/internal";
+import { isHistogramPart, type MemoryAccount } from "@mon/store/internal";
 import { type ExportPart, planExport } from "./export-plan.ts";
 
 /** Samples of one series. */
@@ -29,6 +29,8 @@ export interface ExportRead {
   readonly mergesHosts: boolean;
   /** Called once with each reason why samples are missing. It may throw, which ends the read. */
   readonly onMissing: (reason: string) => void;
+  /** Is charged for the plan. Each read has an account of its own. */
+  readonly memory?: MemoryAccount | undefined;
   readonly signal: AbortSignal;
   /** The number of samples at which a section ends; by default 500,000. A window reads twice as many. */
   readonly sectionSamples?: number | undefined;

@@ -74,6 +74,7 @@ async function* chunksOf(deps: ExportDeps, order: ExportOrder): AsyncGenerator<E
   const signal = AbortSignal.any([order.signal, deps.draining]);
   const leave = await deps.exportLimiter.wait(AbortSignal.any([signal, AbortSignal.timeout(deps.timeoutMs)]));
   try {
+    using memory = deps.runner?.openAccount("client");
     const format = order.createFormat(await deps.descriptions.read(signal));
     const nowMs = Math.round(deps.clock.now());
     const kept = { startMs: nowMs - deps.longestRetentionMs(), endMs: nowMs };
@@ -84,6 +85,7 @@ async function* chunksOf(deps: ExportDeps, order: ExportOrder): AsyncGenerator<E
       kept,
       mergesHosts,
       onMissing,
+      memory,
       signal,
     });
     let text = format.head;

@@ -26,11 +26,11 @@ export function beginQuery(deps: Deps, call: Call): RunningQuery {
 export async function runQuery<T>(
   deps: Deps,
   call: Call,
-  work: (signal: AbortSignal) => Promise<T>,
+  work: (signal: AbortSignal, query: RunningQuery) => Promise<T>,
 ): Promise<T> {
   using query = beginQuery(deps, call);
   try {
-    return await query.run(({ signal }) => work(signal));
+    return await query.run(({ signal }) => work(signal, query));
   } catch (error) {
     throw callError(error, deps.timeoutMs);
   }
@@ -51,6 +51,8 @@ export function callError(error: unknown, timeoutMs = 0): unknown {
   if (error instanceof ApiError && error.type === "timeout") return timeoutError(timeoutMs);
   if (error instanceof ApiError && error.type === "canceled")
     return new ConnectError(error.message, Code.Canceled);
+  if (error instanceof ApiError && error.type === "unavailable")
+    return new ConnectError(error.message, Code.Unavailable);
   if (error instanceof QueryError) {
     switch (error.code) {
       case "QUERY_INVALID":

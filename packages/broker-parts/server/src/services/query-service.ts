@@ -58,8 +58,9 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
     },
 
     async queryLatest(request, context) {
-      return await runQuery(deps, callOf(context, selectionText(request)), async (signal) => {
+      return await runQuery(deps, callOf(context, selectionText(request)), async (signal, query) => {
         const view = source.view();
+        const memory = query.newMeter();
         const { hosts, next } = await queryLatest(
           view,
           {
@@ -67,12 +68,10 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
             ...(request.pageSize > 0 && { pageSize: request.pageSize }),
             ...(request.pageToken !== "" && { after: request.pageToken }),
           },
-          { signal, breathe: () => nextQueryTurn(signal) },
+          { signal, memory, breathe: () => nextQueryTurn(signal) },
         );
-        return latestAnswer(hosts.flatMap(withoutHistograms), {
-          nextPageToken: next ?? "",
-          ...completeness(deps, view.missing),
-        });
+        const rest = { nextPageToken: next ?? "", ...completeness(deps, view.missing) };
+        return latestAnswer(hosts.flatMap(withoutHistograms), rest, { signal, memory });
       });
     },
 

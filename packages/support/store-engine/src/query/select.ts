@@ -6,11 +6,10 @@ import {
   type SampleSelector,
   type Series,
   type SeriesSelector,
-  seriesKey,
   type TimeRange,
 } from "@mon/store";
 import type { SeriesTarget } from "@mon/store/internal";
-import { HeldMemory } from "@mon/store/internal";
+import { HeldMemory, isKeyBefore } from "@mon/store/internal";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { HeadPart, PinnedParts } from "../head/head-index.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
@@ -35,8 +34,8 @@ type RangeSelector = SeriesSelector & { readonly range: TimeRange };
 
 /** The series that are listed between two turns of the event loop. */
 const seriesPerTurn = 1_000;
-/** The approximate memory of a listed series, with the key by which it is sorted. */
-const listedSeriesBytes = 400;
+/** The approximate memory of a listed series. */
+const listedSeriesBytes = 200;
 
 interface ListOptions {
   /** Whether a series is left out if its samples in the first block of the range are all before the range. */
@@ -243,7 +242,5 @@ async function searchIn(
 }
 
 function inOrderOfKeys(series: readonly Series[]): readonly Series[] {
-  if (series.length < 2) return series;
-  const keyed = series.map((one) => ({ one, key: seriesKey(one) }));
-  return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ one }) => one);
+  return series.length < 2 ? series : series.toSorted((a, b) => (isKeyBefore(a, b) ? -1 : 1));
 }

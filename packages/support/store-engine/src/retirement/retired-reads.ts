@@ -13,7 +13,7 @@ import {
   type SeriesSelector,
   seriesKey,
 } from "@mon/store";
-import type { LatestSample } from "@mon/store/internal";
+import type { LatestControl, LatestSample } from "@mon/store/internal";
 import {
   allTime,
   type HostArchive,
@@ -36,6 +36,8 @@ export interface RetiredReadDeps extends RetiredSearchDeps {
 
 /** Hosts are completed together until they have this many series, because each search reads the indexes of all segments. */
 const seriesPerPage = 131_072;
+/** The approximate memory of a last value with its labels and its key. */
+const foldedSeriesBytes = 700;
 
 /** The series of one host by key, so that those of the segments can be folded with the catalogue's. */
 class FoldedSeries<T extends Series> {
@@ -69,6 +71,7 @@ export async function latestWithRetired(
   hostIds: readonly string[],
   matchers: CompiledMatchers | undefined,
   sinceMs: number | undefined,
+  { hold, signal }: LatestControl = {},
 ): Promise<readonly HostLatest[]> {
   const { catalogue } = deps;
   const isReached = (hostId: string): boolean =>
@@ -76,15 +79,17 @@ export async function latestWithRetired(
   if (catalogue.retired.size === 0 || !hostIds.some(isReached)) return listed;
   const byHost = new Map(listed.map((host) => [host.hostId, host]));
   const folds = new Map<string, FoldedSeries<LatestSample>>();
-  for await (const batch of searchRetired(deps, { hostIds, matchers: matchers?.source, sinceMs })) {
+  for await (const batch of searchRetired(deps, { hostIds, matchers: matchers?.source, sinceMs, signal })) {
     const { hostId } = batch;
+    const known = folds.has(hostId) ? 0 : (byHost.get(hostId)?.samples.length ?? 0);
+    hold?.(foldedSeriesBytes * (known + batch.all.length));
     const folded = folds.get(hostId) ?? (await FoldedSeries.of(byHost.get(hostId)?.samples));
     folds.set(hostId, folded);
     const untilMs = catalogue.retired.get(hostId)?.untilMs ?? Number.POSITIVE_INFINITY;
     // A late sample of a retired series gives it an older last value in the catalogue (R19).
     const wanted = batch.all.filter(({ series }) => {
-      const known = folded.byKey.get(seriesKey(series));
-      return known === undefined || known.timestampMs <= untilMs || series.kind < known.kind;
+      const last = folded.byKey.get(seriesKey(series));
+      return last === undefined || last.timestampMs <= untilMs || series.kind < last.kind;
     });
     for (const sample of await batch.lastValues(wanted)) {
       const key = seriesKey(sample);
@@ -94,7 +99,7 @@ export async function latestWithRetired(
   for (const [hostId, folded] of folds) {
     const host = byHost.get(hostId) ?? catalogue.host(hostId) ?? catalogue.evicted.get(hostId);
     if (host !== undefined && folded.byKey.size > 0)
-      byHost.set(hostId, { hostId, lastSeenMs: host.lastSeenMs, samples: await folded.sorted() });
+      byHost.set(hostId, { hostId, lastSeenMs: host.lastSeenMs, samples: await folded.sorted(signal) });
   }
   return hostIds.flatMap((hostId) => byHost.get(hostId) ?? []);
 }
