@@ -1,5 +1,5 @@
 import { type Fragment, fragmentFromSamples, type WriteFate } from "@mon/store";
-import { HostState } from "@mon/store/internal";
+import { HostState, ruleHostId } from "@mon/store/internal";
 import { StoredHosts } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
 import type { LevelStore, LevelStoreOptions } from "../src/index.ts";
@@ -141,4 +141,16 @@ it("keeps the scraped series of a hand-over as compactly as written ones", async
   expect(await (await openStore(await copyOf(directory), deps)).latest(["big"])).toEqual(expected);
   await store.write([reportOf("big", t0 + 1, [0, 1_000])]);
   expect(await samplesIn(await openStore(await copyOf(directory), deps))).toBe(1_002);
+});
+
+it("stores the broker's own series after a large host has exceeded the limit", async () => {
+  const { store, clock } = await open();
+  await store.write([reportOf("big", clock.ms, range(3_500))]);
+  const [refused] = await store.write([reportOf("big", ++clock.ms, [9_999])]);
+  expect(refused).toMatchObject({ status: "rejected", memoryReason: expect.any(String) });
+  const own = ruleHostId("recorder", "m");
+  const fates = [];
+  for (const pods of [[0], range(1_000), [1_000]])
+    fates.push(...(await store.write([reportOf("big", ++clock.ms, [0]), reportOf(own, clock.ms, pods)])));
+  expect(storedIn(fates)).toEqual([0, 1, 2, 3, 4]);
 });

@@ -38,6 +38,8 @@ const refusingBytesMin = 2 ** 20;
 /** The multiples of the limit up to which known hosts are loaded, and above which a hand-over evicts any host. */
 const reserveShare = 9 / 8;
 const forcedShare = 5 / 4;
+/** A hand-over or one large host can use up that reserve. The broker's own small hosts have a larger one, so that its alerts still work. */
+const ownReserve = { share: 2, seriesMax: 1_000 } as const;
 /** The memory of an evicted host, and the limit for those together with the others: a multiple of `hostBytesMax`, with a minimum. */
 const outlines = { bytes: 200, share: 3 / 2, bytesMin: 64 * 2 ** 20 } as const;
 
@@ -192,13 +194,19 @@ export class HostCache {
     const { catalogue } = this.#deps;
     if (catalogue.host(hostId) !== undefined) return false;
     if (catalogue.evicted.has(hostId) || isInternalHost(hostId))
-      return this.#isExhausted && this.#isAbove(reserveShare);
+      return this.#isExhausted && this.#isAbove(this.#reserveOf(hostId));
     return this.mayRefuse;
   }
 
   /** Whether there is no room for new series of a host that is in memory. */
   refusesSeriesOf(hostId: string): boolean {
-    return this.#isExhausted && (!isInternalHost(hostId) || this.#isAbove(reserveShare));
+    return this.#isExhausted && (!isInternalHost(hostId) || this.#isAbove(this.#reserveOf(hostId)));
+  }
+
+  #reserveOf(hostId: string): number {
+    const { catalogue } = this.#deps;
+    const series = catalogue.host(hostId)?.series.size ?? catalogue.evicted.get(hostId)?.series ?? 0;
+    return isInternalHost(hostId) && series < ownReserve.seriesMax ? ownReserve.share : reserveShare;
   }
 
   /** Says what fills the memory. */
