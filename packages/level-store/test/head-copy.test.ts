@@ -30,3 +30,20 @@ it("sends each shape of the head to a worker once, however many batches use it",
   expect(await read("m0|m889")).toEqual([{ m0: 0 }, { m889: 39_499 }]);
   snapshot.release([]);
 });
+
+it("copies only the shard of the instances that a worker will read", async () => {
+  const store = await openStore(await temporaryDirectory());
+  const hostIds = Array.from({ length: 40 }, (_, host) => `web-${10 + host}`);
+  await store.write(hostIds.map((hostId) => report(hostId, t0, { up: 1 })));
+  const read: string[] = [];
+  for (const index of [0, 1]) {
+    const instanceShard = { index, count: 2 };
+    const snapshot = (await store.snapshot({ selectors: [[]], range: allTime, instanceShard }))!;
+    const data = snapshot.data as SnapshotData;
+    const hosts = await collect(new SnapshotReader().open(data, instanceShard).select({ range: allTime }));
+    expect(data.head.targets.starts).toHaveLength(hosts.length + 1);
+    read.push(...hosts.map(({ hostId }) => hostId));
+    snapshot.release([]);
+  }
+  expect(read.sort()).toEqual(hostIds);
+});

@@ -9,6 +9,8 @@ export interface SnapshotRequest {
   readonly range: TimeRange;
   /** The only hosts that will be read; by default all. */
   readonly hostIds?: readonly string[] | undefined;
+  /** The only shard of the values of `instance` that will be read; by default all. */
+  readonly instanceShard?: { readonly index: number; readonly count: number } | undefined;
   /** Is charged for the samples that are copied, until the snapshot is released. */
   readonly memory?: MemoryAccount | undefined;
   readonly signal?: AbortSignal | undefined;

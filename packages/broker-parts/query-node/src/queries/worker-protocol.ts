@@ -2,6 +2,7 @@
 
 import type { SelectRequest } from "@mon/promql";
 import type { QueryNotes, QueryPart } from "@mon/promql/internal";
+import type { SnapshotRequest } from "@mon/store/internal";
 import type { PackedSeries } from "./packed-series.ts";
 import type { MeterState } from "./query-meter.ts";
 import type { WorkerInput } from "./task.ts";
@@ -50,7 +51,8 @@ export interface ReadId {
 }
 
 export interface OpenRead extends ReadId {
-  readonly request: Omit<SelectRequest, "signal" | "memory" | "warn">;
+  readonly request: Omit<SelectRequest, "signal" | "memory" | "warn"> &
+    Pick<SnapshotRequest, "instanceShard">;
 }
 
 export interface Batch {

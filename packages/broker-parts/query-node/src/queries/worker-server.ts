@@ -128,7 +128,10 @@ export class WorkerServer {
     const id = { taskId, readId: ++this.#lastReadId };
     // The index of last values cannot be read in shards.
     const lastOnly = request.lastOnly && shard === undefined;
-    const opened = await this.#calls.call("openRead", { ...id, request: { ...request, lastOnly } });
+    const opened = await this.#calls.call("openRead", {
+      ...id,
+      request: { ...request, lastOnly, instanceShard: shard },
+    });
     let damage: readonly string[] = [];
     try {
       if ("snapshot" in opened) {

@@ -29,6 +29,7 @@ import {
   partLabel,
   type Querier,
   Slabs,
+  type SnapshotRequest,
   type StoreSnapshot,
   samplesIn,
   wholeSeriesKey,
@@ -86,7 +87,9 @@ export interface StoredSeries {
   /** Returns readable descriptions of the data that could not be read so far. */
   readonly missing: () => readonly string[];
   /** Lets another thread read the same series from the store's files. It gives undefined if they must be read from `source`. */
-  readonly snapshot?: (request: SelectRequest) => Promise<StoreSnapshot | undefined>;
+  readonly snapshot?: (
+    request: SelectRequest & Pick<SnapshotRequest, "instanceShard">,
+  ) => Promise<StoreSnapshot | undefined>;
   /** The hosts to which `source` is limited, and to which the reader of a snapshot must limit itself. */
   readonly hostIds?: readonly string[] | undefined;
   /** Whether replicas may be read, here and by the brokers that get shares. By default they may not. */
@@ -114,12 +117,13 @@ export function storedSeriesOf(
       ? async (reads, signal) => view.shares?.(reads.flatMap(selectionsOf), signal)
       : undefined,
     async snapshot(request) {
-      const { afterMs, untilMs, lastOnly, memory, signal } = request;
+      const { afterMs, untilMs, lastOnly, instanceShard, memory, signal } = request;
       if (lastOnly || !("snapshot" in view)) return undefined;
       return await view.snapshot({
         selectors: alternativesOf(request),
         range: rangeOf(afterMs, untilMs),
         hostIds,
+        instanceShard,
         memory,
         signal,
       });

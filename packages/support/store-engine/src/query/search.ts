@@ -1,4 +1,4 @@
-import type { Kind, SeriesSelector, TimeRange } from "@mon/store";
+import type { Kind, TimeRange } from "@mon/store";
 import type { SeriesTarget } from "@mon/store/internal";
 import type { HeadHosts, HostInHead } from "../head/entries.ts";
 import type { HeadPart } from "../head/head-index.ts";
@@ -11,7 +11,7 @@ import { Findings, type FoundHost } from "./findings.ts";
 import type { FoundExtent } from "./found-extents.ts";
 import type { ShapeCollector } from "./label-values.ts";
 import { Pace, shapeWork } from "./pace.ts";
-import { PartFilter } from "./part-filter.ts";
+import { PartFilter, type ShardedSelector } from "./part-filter.ts";
 import { SegmentSearch } from "./segment-search.ts";
 
 /** A series, and where its samples are. */
@@ -56,7 +56,7 @@ export class Search {
 
   /** @throws {StoreError} STORE_MATCHER_INVALID */
   constructor(
-    selector: SeriesSelector & { readonly range: TimeRange },
+    selector: ShardedSelector & { readonly range: TimeRange },
     { isForTargets = false, values, hold }: SearchOptions = {},
   ) {
     this.#found = new Findings(selector.range, hold);

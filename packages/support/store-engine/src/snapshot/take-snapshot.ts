@@ -29,7 +29,7 @@ export async function takeSnapshot(
   deps: Omit<SelectDeps, "head"> & { readonly segments: SegmentList; readonly head: Head },
   request: SnapshotRequest,
 ): Promise<StoreSnapshot> {
-  const { selectors, range, hostIds, memory, signal } = request;
+  const { selectors, range, hostIds, instanceShard, memory, signal } = request;
   const pinned = deps.segments.pin(range);
   using pinnedHead = deps.head.pin(range);
   const segments = pinned.segments.map(stateOf);
@@ -42,12 +42,9 @@ export async function takeSnapshot(
   };
   try {
     const copier = new HeadCopier(range, held.hold);
+    const scope = { range, instanceShard, ...(hostIds && { hostIds }), ...(signal && { signal }) };
     for (const matchers of selectors)
-      await new Search({ matchers, range, ...(hostIds && { hostIds }), ...(signal && { signal }) }).visitHead(
-        pinnedHead.parts,
-        copier.add,
-        { numbers: copier },
-      );
+      await new Search({ ...scope, matchers }).visitHead(pinnedHead.parts, copier.add, { numbers: copier });
     const head = copier.finish();
     const { id, blobs, cacheBytes } = deps.segments;
     const expiry = pinned.segments.find((segment) => segment.expiry)?.expiry?.data;
