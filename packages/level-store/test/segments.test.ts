@@ -343,6 +343,15 @@ it("gives no merge more targets than fit into memory, however many hosts come an
   expect(backlogOf(segments, targetsMax)).toBe(0);
 });
 
+it("plans no merge whose inputs exceed the size limit of a segment", () => {
+  const window = { name: "", startHour: 0, hours: 24, level: 0, partitions: 1, trailerBytes: 0 };
+  const sized = (count: number, bytes: number) =>
+    Array.from({ length: count }, () => ({ info: { ...window, bytes }, removedPartitions: 0 }));
+  expect(nextMerge(sized(16, 100), Number.POSITIVE_INFINITY, 1, 1_000)?.inputs).toHaveLength(10);
+  expect(nextMerge(sized(16, 300), Number.POSITIVE_INFINITY, 1, 1_000)).toBeUndefined();
+  expect(backlogOf(sized(16, 300), 1, 1_000)).toBe(0);
+});
+
 it("does not open a segment for a query of other times in its window", async () => {
   const { directory, file } = await withOneSegment();
   await truncate(file, 0);

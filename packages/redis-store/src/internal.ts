@@ -10,6 +10,7 @@ export { RedisEngineStore } from "./engine/redis-engine-store.ts";
 export { queuePartitions } from "./keys/key-space.ts";
 export type { QueuedReports, QueueStats } from "./queue/report-queue.ts";
 export type { CacheUse } from "./read/lru-cache.ts";
+export { SegmentStore } from "./segment-store/segment-store.ts";
 export type { ServerFacts } from "./servers/facts.ts";
 export type { Servers, ServersStatus, ServerUse } from "./servers/servers.ts";
 export { slotOf } from "./servers/slot.ts";

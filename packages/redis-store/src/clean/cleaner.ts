@@ -5,7 +5,8 @@ import { type HostKey, hostKeyFrom } from "../keys/host-key.ts";
 import { ask, bytesOf, numberOf, textOf } from "../read/ask.ts";
 import { lastSeenOf, readHostRecord } from "../read/host-record.ts";
 import type { Mirror } from "../read/mirror.ts";
-import { clockSkewMsMax, clockSkewOf, describeSkew, instantOfTime } from "../servers/clock-skew.ts";
+import { agreedTime, timeOf } from "../servers/agreed-time.ts";
+import { commandsOf } from "../servers/server-commands.ts";
 import type { Primary } from "../servers/servers.ts";
 import { slotOf } from "../servers/slot.ts";
 import type { Retentions } from "../store-options.ts";
@@ -79,7 +80,7 @@ export class Cleaner {
    * Runs one clean.
    *
    * @throws {StoreError} STORE_UNAVAILABLE if a clean is already running, servers do not respond, or a server's clock differs
-   * from the local one by more than {@link clockSkewMsMax}; completed work is kept
+   * from the local one by more than 30 s; completed work is kept
    */
   async clean(options: CleanOptions = {}): Promise<CleanResult> {
     if (this.#isRunning) throw new StoreError("STORE_UNAVAILABLE", "another cleaning is already running");
@@ -149,26 +150,8 @@ export class Cleaner {
     return counts;
   }
 
-  /** Returns the earliest of the primaries' current times. */
-  async #agreedTime(): Promise<number> {
-    return Math.min(...(await this.#deps.servers.forEachPrimary((primary) => this.#timeOf(primary))));
-  }
-
-  /**
-   * Returns a server's time, which is what expiry uses. It throws if that differs too much from the local time: either clock may
-   * be wrong, and one that is days ahead would put all data past retention.
-   */
-  async #timeOf(primary: Primary): Promise<number> {
-    const { now } = this.#deps;
-    const askedAtMs = now();
-    const reply = await call(primary, "TIME");
-    const serverMs = instantOfTime(bytesOf(reply).map(textOf));
-    const skewMs = clockSkewOf(serverMs, askedAtMs, now());
-    if (Math.abs(skewMs) <= clockSkewMsMax) return serverMs;
-    throw new StoreError(
-      "STORE_UNAVAILABLE",
-      `redis at ${primary.name} has a clock ${describeSkew(skewMs)} this one: nothing is cleaned until they agree within ${clockSkewMsMax / 1_000} s`,
-    );
+  #agreedTime(): Promise<number> {
+    return agreedTime(commandsOf(this.#deps.servers), this.#deps.now);
   }
 
   /** Scans and repairs one page of a server's keys. Returns the next SCAN cursor, which is "0" at the end. */
@@ -190,7 +173,14 @@ export class Cleaner {
       return hostKey === undefined ? [] : [{ key, hostKey }];
     });
     counts.keys += found.length;
-    await restorer.restore(await this.#repair(found, await this.#timeOf(primary), counts, isDry));
+    await restorer.restore(
+      await this.#repair(
+        found,
+        await timeOf(commandsOf(this.#deps.servers), primary, this.#deps.now),
+        counts,
+        isDry,
+      ),
+    );
     return textOf(next) ?? "0";
   }
 

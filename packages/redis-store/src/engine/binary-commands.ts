@@ -14,17 +14,59 @@ export type BinaryCommand = readonly Argument[];
 export class BinaryCommands {
   readonly #servers: Servers;
   readonly #copies: Copies;
+  readonly #onFull: () => void;
   /** It is reused, because a new one would have to grow for each record of a journal. */
   readonly #writer = new CommandWriter();
 
-  constructor(servers: Servers, copies: Copies) {
+  /** The number of finished writes, and that of the last one that reached each number of copies. */
+  #writes = 0;
+  readonly #lastWrites = new Map<number, number>();
+
+  constructor(servers: Servers, copies: Copies, onFull: () => void = () => {}) {
+    this.#onFull = onFull;
     this.#servers = servers;
     this.#copies = copies;
   }
 
-  /** Copies the arguments before it returns, and waits for the replicas. */
+  /**
+   * Copies the arguments before it returns, and waits for the replicas. The commands may exceed `maxmemory`, because a full server must
+   * still flush and delete. New reports have to be refused before they get here.
+   */
   async send(tag: string, ...commands: readonly BinaryCommand[]): Promise<readonly Reply[]> {
-    return repliesOf(await this.#servers.send([{ ...this.#batchOf(tag, commands), copies: this.#copies }]));
+    const batch = { ...this.#batchOf(tag, commands), copies: this.#copies };
+    let [outcome] = await this.#servers.send([batch]);
+    if (outcome!.error?.fault === "out-of-memory") {
+      this.#onFull();
+      [outcome] = await this.#servers.send([{ ...batch, ...this.#batchOf(tag, evenWhenFull(batch)) }]);
+    }
+    if (outcome!.error === undefined) this.#lastWrites.set(outcome!.copies, ++this.#writes);
+    return repliesOf([outcome!]);
+  }
+
+  /** Returns a function that gives the fewest copies that any write has reached since this call, or infinity if none has finished. */
+  countCopies(): () => number {
+    const before = this.#writes;
+    return () =>
+      Math.min(
+        ...Array.from(this.#lastWrites, ([copies, last]) =>
+          last > before ? copies : Number.POSITIVE_INFINITY,
+        ),
+      );
+  }
+
+  /** Reads from a replica that has responded within some time. It returns undefined if there is none, or if the read fails. */
+  async readReplica(
+    tag: string,
+    silentMsMax: number,
+    ...commands: readonly BinaryCommand[]
+  ): Promise<readonly Reply[] | undefined> {
+    const [outcome] = await this.#servers.read([this.#batchOf(tag, commands)], {
+      from: "replica",
+      silentMsMax,
+    });
+    if (outcome!.error !== undefined || outcome!.replies.some((reply) => reply instanceof ReplyError))
+      return undefined;
+    return outcome!.replies;
   }
 
   /** The replies may be views of a larger buffer. */
@@ -46,7 +88,46 @@ export class BinaryCommands {
   }
 }
 
-export function evaluate({ sha }: Script, keys: readonly string[], args: readonly Argument[]): BinaryCommand {
+/** The source of each script that was used, by its hash. */
+const sources = new Map<string, string>();
+
+/** Redis checks its memory only at the first write of a script, and always allows a removal. This one removes nothing from any type of key. */
+const passMemoryCheck = "redis.pcall('HDEL', KEYS[1], '')";
+
+/** Turns each command of a batch into a script that a full server runs. It decodes them, because their arguments may have been reused. */
+function evenWhenFull({ commands }: SlotBatch): BinaryCommand[] {
+  const parsed: Uint8Array[][] = [];
+  const bytes = Buffer.from(commands.buffer, commands.byteOffset, commands.length);
+  for (let at = 0; at < bytes.length; ) {
+    const end = bytes.indexOf("\r\n", at);
+    const isArray = bytes[at] === 0x2a;
+    const length = isArray ? 0 : Number(bytes.toString("latin1", at + 1, end));
+    if (isArray) parsed.push([]);
+    else parsed.at(-1)!.push(bytes.subarray(end + 2, end + 2 + length));
+    at = isArray ? end + 2 : end + 4 + length;
+  }
+  return parsed
+    .filter(({ length }) => length > 1)
+    .map(([name, first, ...rest]) =>
+      textOf(name) === "EVALSHA"
+        ? ["EVAL", `${passMemoryCheck}\n${sources.get(textOf(first))}`, ...rest]
+        : [
+            "EVAL",
+            `${passMemoryCheck} return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))`,
+            1,
+            first!,
+            name!,
+            ...rest,
+          ],
+    );
+}
+
+export function evaluate(
+  { sha, source }: Script,
+  keys: readonly string[],
+  args: readonly Argument[],
+): BinaryCommand {
+  sources.set(sha, source);
   return ["EVALSHA", sha, keys.length, ...keys, ...args];
 }
 

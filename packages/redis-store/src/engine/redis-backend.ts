@@ -1,12 +1,20 @@
 import type { VerifyResult } from "@mon/store/internal";
-import { type Backend, type Storage, type VerifyDeps, verifySegments } from "@mon/store-engine/internal";
+import {
+  type Backend,
+  type Reserve,
+  type ReserveDeps,
+  type Storage,
+  type VerifyDeps,
+  verifySegments,
+} from "@mon/store-engine/internal";
 import type { ServersOptions } from "../options.ts";
 import { openServers } from "../servers/redis-servers.ts";
+import type { Script } from "../servers/script.ts";
 import type { Servers } from "../servers/servers.ts";
 import { BinaryCommands } from "./binary-commands.ts";
 import { EngineKeys } from "./engine-keys.ts";
 import { Manifest, manifestScripts, type StoreAccess } from "./manifest.ts";
-import { RedisBlobs } from "./redis-blobs.ts";
+import { type BlobPolicy, RedisBlobs } from "./redis-blobs.ts";
 import { journalScripts, RedisJournals } from "./redis-journals.ts";
 import { RedisRecords, recordScripts } from "./redis-records.ts";
 
@@ -17,6 +25,15 @@ export interface RedisBackendDeps {
   readonly prefix?: string;
   /** The number of servers, primary included, that must have a write. Default 1. */
   readonly copies?: number;
+  /** Connects and applies the policies of a complete store. Without it, no key expires, and nothing checks the servers. */
+  readonly services?: StoreServices;
+}
+
+export interface StoreServices extends BlobPolicy, Pick<Backend, "createReserve"> {
+  /** @param scripts - those of the back end */
+  connect(
+    scripts: readonly Script[],
+  ): Promise<{ readonly servers: Servers; readonly commands: BinaryCommands }>;
 }
 
 /** What outlasts the openings of a store. */
@@ -50,10 +67,11 @@ export class RedisBackend implements Backend {
   async #connect(): Promise<Connected> {
     const { now, copies = 1 } = this.#deps;
     const scripts = [...manifestScripts, ...recordScripts, ...journalScripts];
-    const servers = await openServers(this.#deps.servers, { scripts, now });
-    const commands = new BinaryCommands(servers, copies);
+    const watched = await this.#deps.services?.connect(scripts);
+    const servers = watched?.servers ?? (await openServers(this.#deps.servers, { scripts, now }));
+    const commands = watched?.commands ?? new BinaryCommands(servers, copies);
     const access = { commands, keys: this.#keys, manifest: new Manifest(commands, this.#keys) };
-    return { ...access, servers, blobs: new RedisBlobs(access, now) };
+    return { ...access, servers, blobs: new RedisBlobs(access, now, this.#deps.services) };
   }
 
   async assertCanOpen(): Promise<void> {
@@ -69,8 +87,8 @@ export class RedisBackend implements Backend {
     return verifySegments(contents, pace);
   }
 
-  createReserve(): undefined {
-    return undefined;
+  createReserve(deps: ReserveDeps): Reserve | undefined {
+    return this.#deps.services?.createReserve(deps);
   }
 
   /** Disconnects. Idempotent. */

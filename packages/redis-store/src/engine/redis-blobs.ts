@@ -3,6 +3,7 @@ import { StoreError } from "@mon/store";
 import {
   type BlobAddress,
   type BlobParts,
+  type BlobRange,
   BlobServer,
   type Blobs,
   fileOfRanges,
@@ -13,22 +14,36 @@ import { manifestTag } from "./engine-keys.ts";
 import type { StoreAccess } from "./manifest.ts";
 
 /** With its header, a string of exactly 256 KiB would take the allocator's next size, 320 KiB. */
-const partBytes = 256 * 1024 - 64;
+export const partBytes: number = 256 * 1024 - 64;
 /** A name begins with the time, so that names sort by age. Random digits follow, so that none is used again after a failover. */
 const nameDigits = { time: 13, random: 12 } as const;
 /** The number of parts that one exchange deletes. */
 const deletedPartsMax = 64;
 
+/** What a store decides about its blobs. */
+export interface BlobPolicy {
+  /** Returns when a new blob expires, or infinity. */
+  expiryOfBlob(name: string): number;
+  /** Returns the memory that a merge may take. */
+  freeBytes(): number;
+  /** Returns how long a replica may have been silent, if the caller's query may use replicas. */
+  replicaSilenceMs(): number | undefined;
+}
+
 /** Keeps each blob in strings of one slot. A part is registered before it is written, so that no crash leaves an unknown key. */
 export class RedisBlobs implements Blobs, BlobParts {
   readonly partBytes: number = partBytes;
+  /** Each blob is in one slot, so large ones would fill the primaries unevenly. */
+  readonly bytesMax: number = 256 * 1024 * 1024;
   readonly #access: StoreAccess;
   readonly #now: () => number;
+  readonly #policy: BlobPolicy | undefined;
   readonly #server: BlobServer = new BlobServer(this);
   /** The registered sizes, by name. */
   readonly #sizes = new Map<string, number>();
 
-  constructor(access: StoreAccess, now: () => number) {
+  constructor(access: StoreAccess, now: () => number, policy?: BlobPolicy) {
+    this.#policy = policy;
     this.#access = access;
     this.#now = now;
   }
@@ -42,32 +57,31 @@ export class RedisBlobs implements Blobs, BlobParts {
   }
 
   async open(name: string): Promise<ReadableFile> {
-    return fileOfRanges((position, length) => this.read(name, position, length));
+    const silentMsMax = this.#policy?.replicaSilenceMs();
+    return fileOfRanges((ranges) => this.read(name, ranges, silentMsMax));
   }
 
-  async read(name: string, position: number, length: number): Promise<Uint8Array> {
+  /** @param silentMsMax - allows a replica. A blob never changes, so one that has all the bytes has the right ones, however far it lags. */
+  async read(name: string, ranges: readonly BlobRange[], silentMsMax?: number): Promise<Uint8Array[]> {
     const { commands, keys } = this.#access;
-    const ranges: BinaryCommand[] = [];
-    const lengths: number[] = [];
-    for (let at = position; at < position + length; at += lengths.at(-1)!) {
-      const start = at % partBytes;
-      lengths.push(Math.min(partBytes - start, position + length - at));
-      ranges.push([
-        "GETRANGE",
-        keys.blobPart(name, Math.floor(at / partBytes)),
-        start,
-        start + lengths.at(-1)! - 1,
-      ]);
-    }
-    const pieces = (await commands.read(name, ...ranges)) as readonly Uint8Array[];
-    const bytes = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
-    let filled = 0;
-    for (const [i, piece] of pieces.entries()) {
-      bytes.set(piece, filled);
-      filled += piece.length;
-      if (piece.length < lengths[i]!) return bytes.slice(0, filled);
-    }
-    return bytes;
+    const pieces = ranges.map(piecesOf);
+    const reads = pieces
+      .flat()
+      .map(
+        ({ part, start, length }): BinaryCommand => [
+          "GETRANGE",
+          keys.blobPart(name, part),
+          start,
+          start + length - 1,
+        ],
+      );
+    const copied =
+      silentMsMax === undefined ? undefined : await commands.readReplica(name, silentMsMax, ...reads);
+    const isWhole = pieces
+      .flat()
+      .every(({ length }, i) => (copied?.[i] as Uint8Array | undefined)?.length === length);
+    const replies = [...((isWhole ? copied! : await commands.read(name, ...reads)) as readonly Uint8Array[])];
+    return pieces.map((ofRange) => joined(ofRange, replies.splice(0, ofRange.length)));
   }
 
   async write(name: string, position: number, part: Uint8Array): Promise<void> {
@@ -75,10 +89,16 @@ export class RedisBlobs implements Blobs, BlobParts {
     this.#sizes.set(name, position + part.length);
     await manifest.change("HSET", keys.blobs, name, position + part.length);
     const index = position / partBytes;
+    const expiresAtMs = this.#policy?.expiryOfBlob(name) ?? Number.POSITIVE_INFINITY;
     // Each part confirms the one before it, which a failover may have lost.
     const [, kept] = await commands.send(
       name,
-      ["SET", keys.blobPart(name, index), part],
+      [
+        "SET",
+        keys.blobPart(name, index),
+        part,
+        ...(Number.isFinite(expiresAtMs) ? ["PXAT", expiresAtMs] : []),
+      ],
       ["EXISTS", keys.blobPart(name, Math.max(0, index - 1))],
     );
     if (kept !== 1)
@@ -111,18 +131,54 @@ export class RedisBlobs implements Blobs, BlobParts {
     const parts = Math.ceil((this.#sizes.get(name) ?? 0) / partBytes);
     for (let first = 0; first < parts; first += deletedPartsMax) {
       const length = Math.min(deletedPartsMax, parts - first);
-      await commands.send(name, ...Array.from({ length }, (_, i) => ["DEL", keys.blobPart(name, first + i)]));
+      await commands.send(
+        name,
+        ...Array.from({ length }, (_, i) => ["UNLINK", keys.blobPart(name, first + i)]),
+      );
     }
     await manifest.change("HDEL", keys.blobs, name);
     this.#sizes.delete(name);
   }
 
-  /** A merge does not wait for room. On a full server it fails, and is repeated later. */
   async freeBytes(): Promise<number> {
-    return Number.POSITIVE_INFINITY;
+    return this.#policy?.freeBytes() ?? Number.POSITIVE_INFINITY;
   }
 
   close(): void {
     this.#server.close();
   }
+}
+
+/** The bytes of a range that are in one part. */
+interface Piece {
+  readonly part: number;
+  readonly start: number;
+  readonly length: number;
+}
+
+function piecesOf({ position, length }: BlobRange): Piece[] {
+  const pieces: Piece[] = [];
+  for (let at = position; at < position + length; at += pieces.at(-1)!.length) {
+    const start = at % partBytes;
+    pieces.push({
+      part: Math.floor(at / partBytes),
+      start,
+      length: Math.min(partBytes - start, position + length - at),
+    });
+  }
+  return pieces;
+}
+
+/** Copies the replies for some pieces, up to the first that is incomplete. */
+function joined(pieces: readonly Piece[], replies: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(
+    Buffer.allocUnsafeSlow(pieces.reduce((sum, { length }) => sum + length, 0)).buffer,
+  );
+  let filled = 0;
+  for (const [i, reply] of replies.entries()) {
+    bytes.set(reply, filled);
+    filled += reply.length;
+    if (reply.length < pieces[i]!.length) return bytes.slice(0, filled);
+  }
+  return bytes;
 }

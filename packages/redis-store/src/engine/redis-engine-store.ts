@@ -1,4 +1,4 @@
-import { StoreError } from "@mon/store";
+import { type Durability, StoreError } from "@mon/store";
 import type { CompleteStore } from "@mon/store/internal";
 import { EngineStore, type EngineStoreDeps } from "@mon/store-engine/internal";
 import { RedisBackend, type RedisBackendDeps } from "./redis-backend.ts";
@@ -11,7 +11,6 @@ export interface RedisEngineStoreDeps extends EngineStoreDeps, RedisBackendDeps 
  */
 export class RedisEngineStore extends EngineStore implements CompleteStore {
   readonly kind = "redis";
-  readonly durability = "memory";
   readonly #backend: RedisBackend;
 
   /** @throws {RangeError} when an option is out of range */
@@ -19,6 +18,10 @@ export class RedisEngineStore extends EngineStore implements CompleteStore {
     const backend = new RedisBackend(deps);
     super(deps, backend);
     this.#backend = backend;
+  }
+
+  get durability(): Durability {
+    return "memory";
   }
 
   override async open(): Promise<void> {
@@ -33,8 +36,12 @@ export class RedisEngineStore extends EngineStore implements CompleteStore {
 
   override async close(): Promise<void> {
     await super.close();
+    await this.beforeDisconnect();
     await this.#backend.close();
   }
+
+  /** Runs when the engine has closed, while the servers are still connected. It must not reject. */
+  protected async beforeDisconnect(): Promise<void> {}
 
   /** Pieces are stored as chunks, whose readers need snapshots of the records. */
   override addPieces(): Promise<void> {

@@ -171,7 +171,7 @@ class RedisJournal implements JournalFile {
     const parts = Array.from({ length: this.#parts }, (_, part) => keys.journalPart(this.#id, part));
     await commands.send(
       this.#id,
-      ...[...parts, this.path, keys.sealedJournal(this.#id)].map((key) => ["DEL", key]),
+      ...[...parts, this.path, keys.sealedJournal(this.#id)].map((key) => ["UNLINK", key]),
     );
     await manifest.change("SREM", keys.journals, this.#id);
   }

@@ -37,6 +37,31 @@ const blocked =
 
 const allowWait = "writes wait for replicas with it, so allow it or set store.redis.copies to 1";
 
+/**
+ * Checks that a primary runs some commands, which a user that was created for an earlier release may lack.
+ *
+ * @param probes - commands that change nothing
+ * @throws {ServerError} STORE_UNUSABLE, which names all blocked commands
+ */
+export async function assertAllowed(
+  servers: ServerCommands,
+  { name: server, tag }: Pick<PrimarySlots, "name" | "tag">,
+  probes: readonly Command[],
+): Promise<void> {
+  const outcomes = await Promise.allSettled(probes.map((probe) => servers.read(tag, [probe])));
+  const names = probes.flatMap(([name], i) => {
+    const outcome = outcomes[i]!;
+    return outcome.status === "rejected" && isBlocked(outcome.reason) ? name : [];
+  });
+  if (names.length === 0) return;
+  const rules = names.map((name) => `+${name.toLowerCase()}`).join(" ");
+  throw new ServerError(
+    "STORE_UNUSABLE",
+    `redis at ${server} refuses ${names.join(", ")}, which the packed layout requires: on every server, run ACL SETUSER with the user's name and ${rules}, and save the user`,
+    { fault: "not-permitted", isRetryable: false, isInDoubt: false },
+  );
+}
+
 /** Returns what to append to the message of a failed WAIT. It is empty unless the command is blocked. */
 export function waitRemedy(message: string): string {
   return blocked.test(message) ? ` (WAIT is blocked: ${allowWait})` : "";

@@ -58,6 +58,8 @@ export interface WatchedStore extends Pick<WriteGuardDeps, "isPrimary"> {
   readonly layout: RedisLayout;
   /** False if the keys of hosts have no hash tags, so that any server may have samples of any host. Default true. */
   readonly hashTags?: boolean;
+  /** The version of the store's marks, if it is not the layout's own. */
+  readonly version?: number;
   readonly policy: WritePolicy;
   /** Returns `ServersStatus.topologyRefusal`. */
   readonly topologyRefusal: () => string | undefined;
@@ -105,6 +107,7 @@ export class ServerWatch {
       servers,
       layout,
       hashTags,
+      version: store.version,
       keyOf: (tag) => keys.mark(tag),
       newStoreId: () => randomBytes(8).toString("hex"),
       cluster: deps.cluster ?? (() => ""),
@@ -152,13 +155,8 @@ export class ServerWatch {
 
   /** @throws {StoreError} as {@link assertRequiredCommands} and {@link StoreMarks.start} do */
   async start(): Promise<void> {
-    const { servers } = this.#store;
     await this.guard.look();
-    await Promise.all(
-      servers
-        .primaries()
-        .map((primary) => assertRequiredCommands(this.#store, primary, AbortSignal.timeout(probeMsMax))),
-    );
+    await this.checkCommands();
     const { store } = await this.#marks.start();
     this.#resume(store);
     // A check that fails, as when a primary is away, is repeated in the background.
@@ -167,6 +165,15 @@ export class ServerWatch {
     if (this.#unexplained.size > 0) await this.#checkStoreMarks().catch(() => {});
     this.#isWatching = true;
     await this.guard.start();
+  }
+
+  /** Changes nothing. @throws {StoreError} as {@link assertRequiredCommands} does */
+  async checkCommands(): Promise<void> {
+    await Promise.all(
+      this.#store.servers
+        .primaries()
+        .map((primary) => assertRequiredCommands(this.#store, primary, AbortSignal.timeout(probeMsMax))),
+    );
   }
 
   /** Takes over what the previous process knew of the servers. */
@@ -259,12 +266,18 @@ export class ServerWatch {
     let oldestMs = Number.POSITIVE_INFINITY;
     for (let i = 0; i < results.length; i++)
       if (results[i]!.status === "stored") oldestMs = Math.min(oldestMs, fragments[i]!.timestampMs);
-    if (Number.isFinite(oldestMs)) this.#writeMarks.written(oldestMs);
+    if (Number.isFinite(oldestMs)) this.noteWrite(oldestMs);
   }
 
-  /** Describes the losses that may affect a range of a host, except those that ended before `keptFromMs`. */
-  lossesIn(request: TimeRange & { readonly hostId: string }, keptFromMs: number): string[] {
-    const slot = this.#store.hashTags === false ? undefined : slotOf(request.hostId);
+  /** Records an acknowledged write by the timestamp of its oldest sample. */
+  noteWrite(oldestMs: number): void {
+    this.#writeMarks.written(oldestMs);
+  }
+
+  /** Describes the losses that may affect a range of one host or of all, except those that ended before `keptFromMs`. */
+  lossesIn(request: TimeRange & { readonly hostId?: string }, keptFromMs: number): string[] {
+    const { hostId } = request;
+    const slot = this.#store.hashTags === false || hostId === undefined ? undefined : slotOf(hostId);
     return this.#writeMarks.gaps
       .filter((gap) => gap.endMs >= keptFromMs && touches(gap, slot, request))
       .map(describeGap);

@@ -38,6 +38,8 @@ export interface StoreMarksDeps {
   readonly layout?: RedisLayout;
   /** Whether the keys of hosts have hash tags. A store with the other kind of keys is refused. Default true. */
   readonly hashTags?: boolean;
+  /** The version to which the marks are raised at once. By default it is the layout's first. */
+  readonly version?: number | undefined;
   /** Returns the key of the mark with a hash tag: `monitor:meta:{tag}`. */
   readonly keyOf: (tag: string) => string;
   /** Returns a new unique id for a store or a mark. */
@@ -71,6 +73,8 @@ function formatOf({
 
 /** The version of the packed layout once it may have segments. Releases up to 0.2.0 refuse it. */
 const segmentsVersion = 3;
+/** The version of a store that has the storage engine's keys. Releases up to 0.5.0 refuse it. */
+export const engineVersion = 5;
 
 /**
  * A compare-and-set of a mark, the key that records the store's format version and cluster on each server. It replaces the value
@@ -118,7 +122,7 @@ export class StoreMarks {
 
   constructor(deps: StoreMarksDeps) {
     this.#deps = deps;
-    this.#wantedVersion = formatOf(deps).version;
+    this.#wantedVersion = deps.version ?? formatOf(deps).version;
   }
 
   /**
@@ -373,14 +377,15 @@ export class StoreMarks {
   }
 
   #markFrom(key: string, text: string): StoreMark {
-    const mark = parsed(text);
+    const mark = parseMark(text);
     if (mark === undefined)
       throw new StoreError(
         "STORE_CORRUPT",
         `expected ${key} to be a mark, got ${JSON.stringify(text.slice(0, 80))}`,
       );
     const { layout = "packed", hashTags = true } = this.#deps;
-    const version = layout === "packed" ? segmentsVersion : formatOf(this.#deps).version;
+    const version =
+      this.#deps.version ?? (layout === "packed" ? segmentsVersion : formatOf(this.#deps).version);
     const stored = mark.layout ?? "packed";
     if (stored !== layout && Object.hasOwn(formats, stored))
       throw new StoreError(
@@ -426,7 +431,8 @@ function encoded({ version, layout, hashTags, cluster, store, mark }: StoreMark)
   return JSON.stringify({ version, layout, hashTags, cluster, store, mark });
 }
 
-function parsed(text: string): StoreMark | undefined {
+/** Returns undefined if the text is not a mark. */
+export function parseMark(text: string): StoreMark | undefined {
   let value: unknown;
   try {
     value = JSON.parse(text);

@@ -24,6 +24,13 @@ export interface WriteGuardDeps {
   readonly onEvictedKeys?: (server: string, runId: string, evictedKeys: number) => void;
 }
 
+/** The memory of a primary, as its `maxmemory` counts it. */
+export interface ServerMemory {
+  readonly name: string;
+  readonly usedBytes: number;
+  readonly maxBytes: number;
+}
+
 /** What is known of one primary's process. */
 interface PrimaryState {
   readonly info: Info;
@@ -130,6 +137,18 @@ export class WriteGuard {
   hasOnlyCopy(server: string): boolean {
     const { requiresPersistence = false, acceptsLoss = false } = this.#policy;
     return requiresPersistence && !acceptsLoss && this.#isVolatile(server);
+  }
+
+  /** The last readings of the primaries that have a `maxmemory`. */
+  get memory(): ServerMemory[] {
+    return Array.from(this.#states, ([name, { info }]) => {
+      const number = (field: string): number => Number(info.get(field) ?? 0);
+      return {
+        name,
+        usedBytes: number("used_memory") - number("mem_not_counted_for_evict"),
+        maxBytes: number("maxmemory"),
+      };
+    }).filter(({ maxBytes }) => maxBytes > 0);
   }
 
   /** The lowest number of servers that a write to any primary waits for. */

@@ -415,6 +415,19 @@ export async function newestMark(servers: ServerCommands, tag: string, marksKey:
   return pairsOf(reply).reduce((newest, [, value]) => Math.max(newest, Number(value) || 0), 0);
 }
 
+/** Returns the mark of each process on a primary, by its writer id. @throws {ServerError} */
+export async function readProcessMarks(
+  servers: ServerCommands,
+  tag: string,
+  marksKey: string,
+): Promise<Map<string, number>> {
+  const [reply] = await servers.read(tag, [["HGETALL", marksKey]]);
+  const marks = pairsOf(reply).filter(
+    ([field]) => field !== deletedField && !field.startsWith(segmentsPrefix),
+  );
+  return new Map(marks.map(([writer, atMs]) => [writer, Number(atMs)]));
+}
+
 /** Parses a stored gap. Returns an empty array if it is malformed. */
 function gapFrom(text: string): Gap[] {
   try {

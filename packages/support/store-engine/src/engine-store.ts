@@ -417,12 +417,33 @@ export abstract class EngineStore extends BaseStore {
     await this.#writable().setMetadata(hostId, metadata);
   }
 
-  async trim(beforeMs: number): Promise<TrimResult> {
+  /** @param seriesBeforeMs - an earlier cutoff for series and hosts, in a store that has no chunks. It is not part of the API. */
+  async trim(beforeMs: number, seriesBeforeMs: number = beforeMs): Promise<TrimResult> {
     try {
-      return await this.#freeSpace((contents) => contents.trimmer.trim(beforeMs));
+      return await this.#freeSpace((contents) => contents.trimmer.trim(beforeMs, seriesBeforeMs));
     } finally {
       this.changes.noteAll();
     }
+  }
+
+  /**
+   * Runs maintenance that only one back end has. It may use the reserve, and may change any samples.
+   *
+   * @throws {StoreError} STORE_NOT_OPEN, STORE_UNAVAILABLE
+   */
+  protected async maintain<T>(work: (contents: Contents) => Promise<T>): Promise<T> {
+    try {
+      return await this.#freeSpace(work);
+    } catch (error) {
+      throw this.#readFailure(error);
+    } finally {
+      this.changes.noteAll();
+    }
+  }
+
+  /** The contents as this process knows them now; undefined while they are not open. */
+  protected get contents(): Contents | undefined {
+    return this.#keeper.contents;
   }
 
   /**

@@ -6,7 +6,13 @@
 
 export type { Backend, ReserveDeps, VerifyDeps } from "./backend.ts";
 export { type BlobParts, BlobServer } from "./blobs/blob-server.ts";
-export { type BlobAddress, type Blobs, fileOfRanges, type ReadableFile } from "./blobs/blobs.ts";
+export {
+  type BlobAddress,
+  type BlobRange,
+  type Blobs,
+  fileOfRanges,
+  type ReadableFile,
+} from "./blobs/blobs.ts";
 export { FolderBlobs } from "./blobs/folder-blobs.ts";
 export { chunkRecords } from "./chunks/chunk-records.ts";
 export { storedChunk } from "./chunks/stored-chunk.ts";
@@ -58,8 +64,14 @@ export { Search } from "./query/search.ts";
 export { selectSeries } from "./query/select.ts";
 export { SeriesReader } from "./query/series-reader.ts";
 export { Reads } from "./reads.ts";
-export type { DirectoryRecord, Span } from "./segments/format.ts";
-export { checksumBytes, checksumOf, compressIndex, decompressIndex } from "./segments/format.ts";
+export type { DirectoryRecord, SegmentInfo, Span } from "./segments/format.ts";
+export {
+  checksumBytes,
+  checksumOf,
+  compressIndex,
+  decompressIndex,
+  rangeOfWindow,
+} from "./segments/format.ts";
 export { PageDecoder } from "./segments/page-decoder.ts";
 export { scrub } from "./segments/scrub.ts";
 export { createCaches, SegmentFile } from "./segments/segment-file.ts";

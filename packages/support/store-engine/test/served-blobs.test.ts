@@ -6,7 +6,7 @@ function serve(parts: Partial<BlobParts> = {}): { server: BlobServer; blobs: Ser
   const calls: string[] = [];
   const server = new BlobServer({
     partBytes: 4,
-    read: async () => new Uint8Array(),
+    read: async () => [],
     write: async (name, position, part) => void calls.push(`write ${name} at ${position}: ${part.join("")}`),
     remove: async (name) => void calls.push(`remove ${name}`),
     ...parts,
@@ -32,6 +32,22 @@ it("cuts a blob into parts, and removes one that was not finished", async () => 
     "write b at 4: 5678",
     "remove b",
   ]);
+});
+
+it("fetches the ranges of concurrent reads in one call", async () => {
+  const asked: number[][] = [];
+  const { blobs } = serve({
+    read: async (_, ranges) => {
+      asked.push(ranges.map(({ position }) => position));
+      return ranges.map(({ position }) => Uint8Array.of(position));
+    },
+  });
+  const file = await blobs.open("a");
+  const bytes = new Uint8Array(3);
+  await Promise.all([file.read(bytes, 0, 1, 7), file.read(bytes, 1, 1, 8)]);
+  await file.read(bytes, 2, 1, 9);
+  expect([...bytes]).toEqual([7, 8, 9]);
+  expect(asked).toEqual([[7, 8], [9]]);
 });
 
 it("fails a read that is under way when the server closes, and each later one", async () => {

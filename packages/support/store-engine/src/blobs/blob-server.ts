@@ -1,20 +1,20 @@
 import { randomUUID } from "node:crypto";
 import { BroadcastChannel } from "node:worker_threads";
 import { StoreError, type StoreErrorCode } from "@mon/store";
-import type { ServerAddress } from "./blobs.ts";
+import type { BlobRange, ServerAddress } from "./blobs.ts";
 
 /** Blobs that are stored in parts of one size, and that only one thread can reach. */
 export interface BlobParts {
   readonly partBytes: number;
-  /** Returns fewer bytes than `length` where the blob ends, or a part is lost. */
-  read(name: string, position: number, length: number): Promise<Uint8Array>;
+  /** Returns the bytes of each range. They are fewer than its length where the blob ends, or a part is lost. */
+  read(name: string, ranges: readonly BlobRange[]): Promise<readonly Uint8Array[]>;
   /** Stores a part durably. The parts of a blob are written in order, and only the last is shorter. */
   write(name: string, position: number, part: Uint8Array): Promise<void>;
   remove(name: string): Promise<void>;
 }
 
 export type BlobCall =
-  | { readonly kind: "read"; readonly name: string; readonly position: number; readonly length: number }
+  | { readonly kind: "read"; readonly name: string; readonly ranges: readonly BlobRange[] }
   | { readonly kind: "write"; readonly name: string; readonly position: number; readonly part: Uint8Array }
   | { readonly kind: "remove"; readonly name: string };
 
@@ -22,7 +22,7 @@ export type BlobRequest = BlobCall & { readonly id: number; readonly replyChanne
 
 export interface BlobResponse {
   readonly id: number;
-  readonly bytes?: Uint8Array | undefined;
+  readonly bytes?: readonly Uint8Array[] | undefined;
   readonly failure?: { readonly code: StoreErrorCode; readonly message: string };
 }
 
@@ -53,8 +53,8 @@ export class BlobServer {
     }
   }
 
-  async #run(call: BlobCall): Promise<Uint8Array | undefined> {
-    if (call.kind === "read") return await this.#parts.read(call.name, call.position, call.length);
+  async #run(call: BlobCall): Promise<BlobResponse["bytes"]> {
+    if (call.kind === "read") return await this.#parts.read(call.name, call.ranges);
     if (call.kind === "write") await this.#parts.write(call.name, call.position, call.part);
     else await this.#parts.remove(call.name);
     return undefined;

@@ -1,4 +1,8 @@
+import { nextTick } from "node:process";
+
 export interface ReadableFile extends AsyncDisposable {
+  /** How many reads should be in flight, if that is more than for a disk. */
+  readonly readsAtOnce?: number;
   /** May read fewer bytes than `length`. It reads none at the end of the file, or where the bytes are lost. */
   read(bytes: Uint8Array, offset: number, length: number, position: number): Promise<{ bytesRead: number }>;
 }
@@ -37,6 +41,8 @@ export interface ServerAddress {
 /** The blobs of a store, in the thread that has opened it. */
 export interface Blobs extends BlobReader {
   readonly address: BlobAddress;
+  /** The size above which merges make no segment. */
+  readonly bytesMax: number;
   /** Returns the names of all blobs, also of unfinished ones. */
   list(): Promise<readonly string[]>;
   /** @throws if the blob is missing */
@@ -50,11 +56,33 @@ export interface Blobs extends BlobReader {
   freeBytes(): Promise<number>;
 }
 
-/** Makes a file of a function that fetches a range of a blob. */
-export function fileOfRanges(fetch: (position: number, length: number) => Promise<Uint8Array>): ReadableFile {
+export interface BlobRange {
+  readonly position: number;
+  readonly length: number;
+}
+
+/** The number of ranges that one reader may fetch in a round trip. */
+const rangesAtOnce = 32;
+
+/** Makes a file of a function that fetches ranges of a blob. Reads that begin in the same turn of the event loop share one call. */
+export function fileOfRanges(
+  fetch: (ranges: readonly BlobRange[]) => Promise<readonly Uint8Array[]>,
+): ReadableFile {
+  let next: { readonly ranges: BlobRange[]; readonly fetched: Promise<readonly Uint8Array[]> } | undefined;
+  const begin = (): NonNullable<typeof next> => {
+    const ranges: BlobRange[] = [];
+    const fetched = new Promise((resolve) => nextTick(resolve)).then(() => {
+      next = undefined;
+      return fetch(ranges);
+    });
+    return { ranges, fetched };
+  };
   return {
+    readsAtOnce: rangesAtOnce,
     async read(bytes, offset, length, position) {
-      const fetched = await fetch(position, length);
+      next ??= begin();
+      const index = next.ranges.push({ position, length }) - 1;
+      const fetched = (await next.fetched)[index]!;
       bytes.set(fetched, offset);
       return { bytesRead: fetched.length };
     },

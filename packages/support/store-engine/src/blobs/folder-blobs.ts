@@ -7,6 +7,7 @@ import type { BlobAddress, Blobs, NewBlob, ReadableFile, WorkerBlobs } from "./b
 
 /** Keeps each blob in a file. Every thread uses the folder directly. */
 export class FolderBlobs implements Blobs, WorkerBlobs {
+  readonly bytesMax: number = Number.POSITIVE_INFINITY;
   readonly #folder: string;
 
   constructor(folder: string) {

@@ -29,10 +29,10 @@ export class ServedBlobs implements WorkerBlobs {
   }
 
   async open(name: string): Promise<ReadableFile> {
-    return fileOfRanges(async (position, length) => {
+    return fileOfRanges(async (ranges) => {
       // This limits the queue: a merge cannot read its inputs faster than its output is stored.
       await this.#written();
-      return (await this.#call({ kind: "read", name, position, length }))!;
+      return (await this.#call({ kind: "read", name, ranges }))!;
     });
   }
 
@@ -95,7 +95,7 @@ export class ServedBlobs implements WorkerBlobs {
     await this.#call({ kind: "remove", name }).catch(() => {});
   }
 
-  #call(call: BlobCall): Promise<Uint8Array | undefined> {
+  #call(call: BlobCall): Promise<BlobResponse["bytes"]> {
     return (connections.get(this.#address.channel) ?? new Connection(this.#address)).call(call);
   }
 }
@@ -107,7 +107,7 @@ class Connection {
   readonly #address: ServerAddress;
   readonly #replies: BroadcastChannel;
   readonly #closing: BroadcastChannel;
-  readonly #pending = new Map<number, PromiseWithResolvers<Uint8Array | undefined>>();
+  readonly #pending = new Map<number, PromiseWithResolvers<BlobResponse["bytes"]>>();
   #lastId = 0;
 
   constructor(address: ServerAddress) {
@@ -119,9 +119,9 @@ class Connection {
     connections.set(address.channel, this);
   }
 
-  call(call: BlobCall): Promise<Uint8Array | undefined> {
+  call(call: BlobCall): Promise<BlobResponse["bytes"]> {
     const id = ++this.#lastId;
-    const pending = Promise.withResolvers<Uint8Array | undefined>();
+    const pending = Promise.withResolvers<BlobResponse["bytes"]>();
     this.#pending.set(id, pending);
     // The server may have closed before this connection began to listen.
     if (Atomics.load(this.#address.closed, 0) !== 0) this.#close();

@@ -33,8 +33,8 @@ export class Trimmer {
     this.#recountBudget = new TimeBudget(deps.now, recountLimits);
   }
 
-  /** See `Maintenance.trim`. */
-  async trim(beforeMs: number): Promise<TrimResult> {
+  /** See `Maintenance.trim`. @param seriesBeforeMs - an earlier cutoff for series and hosts, which then outlast their samples */
+  async trim(beforeMs: number, seriesBeforeMs: number = beforeMs): Promise<TrimResult> {
     const deps = this.#deps;
     const { head } = deps.journal;
     const expiry = deps.expiry();
@@ -42,8 +42,8 @@ export class Trimmer {
     // Samples can be hidden only in segments.
     if (head.minMs < beforeMs || (hasNewExpiry && head.minMs < expiry.newestCutoffMs)) await deps.flush();
     const result = await deps.merger.trim(beforeMs, async () => {
-      await this.#noteTrim(beforeMs);
-      return await new Trim(deps, beforeMs).run();
+      await this.#noteTrim(seriesBeforeMs);
+      return await new Trim(deps, seriesBeforeMs).run();
     });
     await deps.losses.trim(beforeMs);
     const expired = hasNewExpiry

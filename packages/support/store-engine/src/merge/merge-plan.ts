@@ -13,6 +13,12 @@ export interface PlannedMerge<T> {
   readonly level: number;
 }
 
+/** What the inputs of one merge may have together. */
+interface Limits {
+  readonly targetsMax: number;
+  readonly bytesMax: number;
+}
+
 /** The last level. Its segments are merged by size, as {@link growthMin} says. */
 export const levelMax = 4;
 /** The number of segments of one level that are merged into one segment of the next. */
@@ -34,25 +40,28 @@ const removedShareMin = 0.25;
  *
  * @param closedBeforeMs - windows that have ended by this time get their final merge
  * @param targetsMax - the targets that the inputs of a merge may have together
+ * @param bytesMax - the same for their size
  */
 export function nextMerge<T extends Mergeable>(
   segments: readonly T[],
   closedBeforeMs: number,
   targetsMax: number,
+  bytesMax: number = Number.POSITIVE_INFINITY,
 ): PlannedMerge<T> | undefined {
-  const windows = windowsOf(segments, targetsMax);
+  const limits = { targetsMax, bytesMax };
+  const windows = windowsOf(segments, limits);
   // The last level is left to the final merge.
   for (let level = 0; level < levelMax - 1; level++) {
     for (const window of windows) {
       const tier = window.filter(({ info }) => info.level === level);
-      if (tier.length >= fanIn.min) return { inputs: oneMergeOf(tier, targetsMax), level: level + 1 };
+      if (tier.length >= fanIn.min) return { inputs: oneMergeOf(tier, limits), level: level + 1 };
     }
   }
   for (const window of windows) {
     if (!(rangeOfWindow(window[0]!.info).endMs < closedBeforeMs)) continue;
-    const inputs = finalInputs(window, targetsMax);
+    const inputs = finalInputs(window, limits);
     if (inputs.length > 1) return { inputs, level: Math.max(...inputs.map(({ info }) => info.level)) + 1 };
-    const similar = lastLevelInputs(window, targetsMax);
+    const similar = lastLevelInputs(window, limits);
     if (similar.length > 1) return { inputs: similar, level: levelMax };
   }
   const sparse = segments.find(
@@ -62,8 +71,12 @@ export function nextMerge<T extends Mergeable>(
 }
 
 /** Counts the segments that wait for a merge of their level. */
-export function backlogOf(segments: readonly Mergeable[], targetsMax: number): number {
-  const tiers = windowsOf(segments, targetsMax).flatMap((window) => [
+export function backlogOf(
+  segments: readonly Mergeable[],
+  targetsMax: number,
+  bytesMax: number = Number.POSITIVE_INFINITY,
+): number {
+  const tiers = windowsOf(segments, { targetsMax, bytesMax }).flatMap((window) => [
     ...Map.groupBy(window, ({ info }) => info.level),
   ]);
   return tiers.reduce(
@@ -72,18 +85,24 @@ export function backlogOf(segments: readonly Mergeable[], targetsMax: number): n
   );
 }
 
-/** Groups segments by window. It leaves out those with so many targets that a merge could not take enough of them. */
-function windowsOf<T extends Mergeable>(segments: readonly T[], targetsMax: number): T[][] {
-  const small = segments.filter((segment) => fanIn.min * targetsOf(segment) <= targetsMax);
+/** Groups segments by window. It leaves out those that are so large that a merge could not take enough of them. */
+function windowsOf<T extends Mergeable>(segments: readonly T[], limits: Limits): T[][] {
+  const small = segments.filter(
+    (segment) =>
+      fanIn.min * targetsOf(segment) <= limits.targetsMax &&
+      fanIn.min * segment.info.bytes <= limits.bytesMax,
+  );
   return [...Map.groupBy(small, ({ info }) => `${info.startHour}+${info.hours}`).values()];
 }
 
 /** Returns as many segments from the start of a list as one merge can take. */
-function oneMergeOf<T extends Mergeable>(segments: readonly T[], targetsMax: number): T[] {
+function oneMergeOf<T extends Mergeable>(segments: readonly T[], limits: Limits): T[] {
   let targets = 0;
+  let bytes = 0;
   return segments.slice(0, fanIn.max).filter((segment) => {
     targets += targetsOf(segment);
-    return targets <= targetsMax;
+    bytes += segment.info.bytes;
+    return targets <= limits.targetsMax && bytes <= limits.bytesMax;
   });
 }
 
@@ -92,11 +111,11 @@ function targetsOf({ info }: Mergeable): number {
 }
 
 /** Returns the segments of a final merge, or none when they would add too little to the largest segment of the window. */
-function finalInputs<T extends Mergeable>(window: readonly T[], targetsMax: number): T[] {
+function finalInputs<T extends Mergeable>(window: readonly T[], limits: Limits): T[] {
   const largestBytes = Math.max(...window.map(({ info }) => info.bytes));
   const eligible = oneMergeOf(
     window.filter(({ info }) => info.level < levelMax),
-    targetsMax,
+    limits,
   );
   const sizes = eligible.map(({ info }) => info.bytes);
   const addedBytes = sizes.reduce((sum, bytes) => sum + bytes, 0) - Math.max(...sizes);
@@ -104,11 +123,11 @@ function finalInputs<T extends Mergeable>(window: readonly T[], targetsMax: numb
 }
 
 /** Returns the largest segment of the last level that smaller ones would enlarge enough, together with those. */
-function lastLevelInputs<T extends Mergeable>(window: readonly T[], targetsMax: number): T[] {
+function lastLevelInputs<T extends Mergeable>(window: readonly T[], limits: Limits): T[] {
   const descending = window.toSorted((a, b) => b.info.bytes - a.info.bytes);
   for (const [index, { info }] of descending.entries()) {
     if (info.level < levelMax) continue;
-    const inputs = oneMergeOf(descending.slice(index), targetsMax);
+    const inputs = oneMergeOf(descending.slice(index), limits);
     const bytes = inputs.reduce((sum, input) => sum + input.info.bytes, 0);
     if (bytes >= growthMin * info.bytes) return window.filter((segment) => inputs.includes(segment));
   }

@@ -108,7 +108,7 @@ export class Merger {
 
   /** The number of segments that wait for a merge. */
   get backlog(): number {
-    return backlogOf(this.#mergeable, this.#targetsMax);
+    return backlogOf(this.#mergeable, this.#targetsMax, this.#deps.segments.blobs.bytesMax);
   }
 
   /** Checks whether LevelDB has chunks, and starts to convert them. */
@@ -133,6 +133,16 @@ export class Merger {
     const { segments } = await maker.flushToSegments(generation, this.#output());
     await this.#add(segments, (info) => writeTimes.lastIn(rangeOfSegment(info)));
     this.#count(resultOf(generation.bytes, segments));
+    this.wake();
+  }
+
+  /** Writes chunks straight to segments, like a flush. @param records - of `chunkRecords`, without the notes, in any order */
+  async addChunks(records: readonly Entry[]): Promise<void> {
+    const { maker, now } = this.#deps;
+    await this.waitForBacklog();
+    const sorted = joinOwn(records.toSorted(([a], [b]) => Buffer.compare(a, b)));
+    const { segments } = await maker.rewrite({ kind: "convert", output: this.#output(), records: sorted });
+    await this.#add(segments, () => now());
     this.wake();
   }
 
@@ -316,6 +326,19 @@ export class Merger {
     });
   }
 
+  /** Removes segments with all their samples. */
+  drop(names: ReadonlySet<string>): Promise<void> {
+    return this.#inTurn(async () => {
+      const { batches, segments } = this.#deps;
+      const gone = segments.all.filter(({ info }) => names.has(info.name));
+      if (gone.length === 0) return;
+      await batches.append((batch) => {
+        for (const segment of gone) deleteSegment(batch, segment);
+      });
+      segments.replace(gone, []);
+    });
+  }
+
   /** Rewrites a segment of an earlier release in the background, which gives it checksums. */
   addChecksums(segment: Segment): void {
     if (this.#outdated.has(segment)) return;
@@ -362,6 +385,7 @@ export class Merger {
       this.#mergeable,
       isConverting ? Number.NEGATIVE_INFINITY : closedBeforeMs,
       this.#targetsMax,
+      this.#deps.segments.blobs.bytesMax,
     );
     // Only `pack` removes expired samples, so that its caller can first make sure of the time.
     const expiry = closedBeforeMs === Number.NEGATIVE_INFINITY ? undefined : this.#deps.segments.expiry();

@@ -396,7 +396,7 @@ export class SegmentFile {
         onRead(fileBlocks, bytes.buffer);
       }
     };
-    await Promise.all(Array.from({ length: readsAtOnce }, work));
+    await Promise.all(Array.from({ length: Math.min(spans.length, file.readsAtOnce ?? readsAtOnce) }, work));
   }
 
   #parsed<T>(parse: () => T): T {

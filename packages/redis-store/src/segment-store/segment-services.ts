@@ -1,0 +1,76 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { StoreError } from "@mon/store";
+import type { ReserveDeps } from "@mon/store-engine/internal";
+import { EngineKeys, manifestTag } from "../engine/engine-keys.ts";
+import type { StoreServices } from "../engine/redis-backend.ts";
+import type { Script } from "../servers/script.ts";
+import { type Connection, type ConnectionDeps, type ConnectionOwner, connect } from "./connection.ts";
+import { expiryScripts, KeyExpiry, type Lifetimes } from "./key-expiry.ts";
+import { MemoryReserve } from "./memory-reserve.ts";
+
+export interface ServicesOwner extends Omit<ConnectionOwner, "scripts"> {
+  /** Returns the longest retentions of any host. */
+  readonly longest: () => Lifetimes;
+}
+
+/** Gives the engine's back end its connection, and the policies for expiry, memory and replicas. */
+export class SegmentServices implements StoreServices {
+  readonly engineKeys: EngineKeys;
+  /** Undefined until the store has connected. */
+  connection: (Connection & { readonly expiry: KeyExpiry }) | undefined;
+  readonly #deps: ConnectionDeps;
+  readonly #owner: ServicesOwner;
+  /** The `ageMsMax` of the running query. */
+  readonly #replicaUse = new AsyncLocalStorage<number>();
+  #reserve: MemoryReserve | undefined;
+
+  constructor(deps: ConnectionDeps, owner: ServicesOwner) {
+    this.#deps = deps;
+    this.#owner = owner;
+    this.engineKeys = new EngineKeys(owner.keys.prefix);
+  }
+
+  async connect(scripts: readonly Script[]): Promise<Connection> {
+    const { keys, longest } = this.#owner;
+    const connection = await connect(this.#deps, { ...this.#owner, scripts: [...scripts, ...expiryScripts] });
+    const expiry = new KeyExpiry({
+      commands: connection.commands,
+      keys: this.engineKeys,
+      key: `${keys.prefix}:expiry:{${manifestTag}}`,
+      own: longest,
+      serverNow: () => this.#deps.now() + (connection.servers.clockSkewMs ?? 0),
+    });
+    this.connection = { ...connection, expiry };
+    // Opening may flush the journals of other processes.
+    await expiry.raise();
+    return connection;
+  }
+
+  createReserve(deps: ReserveDeps): MemoryReserve {
+    this.#reserve = new MemoryReserve({ ...deps, memory: () => this.connection?.watch.guard.memory ?? [] });
+    return this.#reserve;
+  }
+
+  expiryOfBlob(name: string): number {
+    if (this.connection === undefined) throw new StoreError("STORE_NOT_OPEN", "the store is not open");
+    return this.connection.expiry.ofBlob(name);
+  }
+
+  freeBytes(): number {
+    return this.#reserve!.freeBytes;
+  }
+
+  replicaSilenceMs(): number | undefined {
+    return this.#replicaUse.getStore();
+  }
+
+  /** Lets a read fetch segments from replicas, if it accepts any lag. */
+  usingReplicas<T>(results: AsyncGenerator<T>, ageMsMax = 0): AsyncIterable<T> {
+    if (ageMsMax === 0) return results;
+    const iterator: AsyncIterator<T> = {
+      next: () => this.#replicaUse.run(ageMsMax, () => results.next()),
+      return: () => results.return(undefined),
+    };
+    return { [Symbol.asyncIterator]: () => iterator };
+  }
+}
