@@ -131,12 +131,10 @@ describe.each(setups.slice(0, isFull ? undefined : 1))("brokers with the store %
     for (const value of [5, 9]) await write(series({ __name__: "errors", job: "api" }, value));
     expect(await cluster.broker(first).admin.status({})).toMatchObject({
       findings: expect.arrayContaining([
-        expect.objectContaining(
-          // The packed layout does not compare values.
-          store === "redis"
-            ? { kind: "samples_collide", summary: expect.stringMatching(/errors\{.* 5 and 9/) }
-            : { kind: "samples_rejected", meaning: expect.stringMatching(/errors: .* different value/) },
-        ),
+        expect.objectContaining({
+          kind: "samples_rejected",
+          meaning: expect.stringMatching(/errors: .* different value/),
+        }),
       ]),
     });
 

@@ -37,6 +37,7 @@ import type {
 } from "@mon/store/internal";
 import {
   BaseStore,
+  ConflictGuard,
   countLabels,
   type LatestControl,
   latestOfHosts,
@@ -84,6 +85,7 @@ import type { ServerHealth } from "./upkeep/server-health.ts";
 import { describeHost } from "./write/describe-host.ts";
 import { importPartition } from "./write/partition-import.ts";
 import * as scripts from "./write/scripts.ts";
+import { WrittenValues } from "./write/written-values.ts";
 
 /** Statistics of a Redis store. */
 export interface RedisStoreStats extends StoreStats {
@@ -115,6 +117,8 @@ export class RedisStore extends BaseStore implements CompleteStore {
   readonly #deps: RedisStoreDeps;
   readonly #options: ResolvedStoreOptions;
   readonly #keys: KeySpace;
+  readonly #conflictGuard: ConflictGuard;
+  readonly #writtenValues: WrittenValues;
   #limits: SeriesLimits;
   #state: State = "new";
   #opening: Promise<void> | undefined;
@@ -131,6 +135,13 @@ export class RedisStore extends BaseStore implements CompleteStore {
     this.#options = resolveStoreOptions(deps.options);
     this.#keys = new KeySpace(this.#options.prefix);
     this.#limits = limitsOf(this.#options);
+    const { now } = deps;
+    this.#conflictGuard = new ConflictGuard({
+      select: (selector) => this.select(selector),
+      now,
+      isShared: true,
+    });
+    this.#writtenValues = new WrittenValues(now, this.#options.hostBytesMax / 4);
   }
 
   /** It is `memory` while a primary has no append-only file, and writes wait for none of its replicas. */
@@ -270,7 +281,16 @@ export class RedisStore extends BaseStore implements CompleteStore {
   }
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
-    return this.#guardedWrite(fragments, true);
+    this.#usable();
+    return this.#conflictGuard.write(fragments, async (some, screen) => {
+      const screened = this.#writtenValues.screen(some, screen);
+      const written = await this.#guardedWrite(
+        some.filter((_, i) => screened[i] === undefined),
+        true,
+      );
+      let next = 0;
+      return screened.map((result) => result ?? written[next++]!);
+    });
   }
 
   async #guardedWrite(fragments: readonly Fragment[], isLimited: boolean): Promise<readonly WriteFate[]> {
@@ -452,7 +472,9 @@ export class RedisStore extends BaseStore implements CompleteStore {
     const { retentionMs } = this.#options;
     const write = (fragments: readonly Fragment[]) => this.#write(fragments, false);
     const deps = { ...this.#usable(), store: this, chunkVersion, now, retentionMs, write };
-    await deps.changes.removing(() => deleteSamples(deps, deletion));
+    await this.#conflictGuard.whileDeleting(deletion, () =>
+      deps.changes.removing(() => deleteSamples(deps, deletion)),
+    );
     await this.#usable().watch.announceDelete();
   }
 

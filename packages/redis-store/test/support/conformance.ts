@@ -85,7 +85,7 @@ function conformance({
       // Outside a cluster, the next delete would wait 12 s for the closed store to notice it.
       return open(origins.get(store)!.options, "reopened");
     },
-    checksConflicts: layout === "plain",
+    checksConflicts: true,
     now: Date.now,
     seed: Number(process.env.SEED ?? 1),
     histories: seededCount(histories, fullHistories),

@@ -16,8 +16,14 @@ import { withStoredValues } from "./value-conflict.ts";
 /**
  * A store calls this just before it admits a fragment, with a catalogue that has the host and all earlier fragments. If it returns a
  * result, the store must skip the fragment and return that very object for it.
+ *
+ * @param isIncomplete - whether the store may have values for the fragment's timestamp that the catalogue has not seen
  */
-export type WriteScreen = (fragment: Fragment, catalogue: Catalogue) => WriteFate | undefined;
+export type WriteScreen = (
+  fragment: Fragment,
+  catalogue: Catalogue,
+  isIncomplete?: boolean,
+) => WriteFate | undefined;
 
 type ScreenedWrite = (fragments: readonly Fragment[], screen: WriteScreen) => Promise<readonly WriteFate[]>;
 
@@ -128,7 +134,7 @@ export class ConflictGuard {
     return Math.abs(this.#deps.now() - this.#lastConflictMs) < strictMs;
   }
 
-  readonly #screen: WriteScreen = (fragment, catalogue) => {
+  readonly #screen: WriteScreen = (fragment, catalogue, isIncomplete = false) => {
     const { conflictCheck, hostId, timestampMs } = fragment;
     if (conflictCheck === undefined) return undefined;
     if (conflictCheck === "always") {
@@ -138,7 +144,7 @@ export class ConflictGuard {
         return timestampMs <= (catalogue.host(hostId)?.lastSeenMs ?? -1) ? mustCompare : undefined;
     }
     const comparison = compareWithLastValues(catalogue, fragment);
-    if (comparison === "newer") return undefined;
+    if (comparison === "newer" && !isIncomplete) return undefined;
     if (comparison === "differs" || conflictCheck === "always" || this.#isStrict) return mustCompare;
     return this.#budget.hasTime ? mayCompare : undefined;
   };

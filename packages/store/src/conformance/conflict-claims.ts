@@ -115,7 +115,8 @@ export function conflictClaims(subject: Subject): void {
     expect(await write("always", { ...report("h", startMs, gauge("a", 2), gauge("b", 4)), columns })).toEqual(
       [[{ index: 1, row: 1, value: 5, storedValue: 1 }]],
     );
-    expect(Object.values(await points()).map((rows) => rows.map(([, value]) => value))).toEqual([
+    const { a, b } = await points();
+    expect([a!, b!].map((rows) => rows.map(([, value]) => value))).toEqual([
       [2, 3],
       [4, 1, 1],
     ]);

@@ -30,7 +30,7 @@ export interface Fragment {
    * Asks the store to keep the value that a series already has at this timestamp, and to list a different one in the result's
    * `conflicts`. With `always`, the store reads its samples where it must. With `bounded`, it always compares with the last value of each
    * series, but spends only 2 % of its time on reading older ones, unless it has found a conflict in the last ten minutes. Without a
-   * check, and in the packed layout in Redis, the greater value wins (R4).
+   * check, the greater value wins (R4).
    */
   readonly conflictCheck?: "always" | "bounded" | undefined;
 }
