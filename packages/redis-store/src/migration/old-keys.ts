@@ -12,14 +12,12 @@ import {
 import { hostKeyFrom } from "../keys/host-key.ts";
 import { dayMs, dayStart, isHostId, type KeySpace, registryPartitions } from "../keys/key-space.ts";
 import { readSegmentField, sectionFields } from "../keys/segment-field.ts";
-import { readHashes, withPointers } from "../read/latest-pointers.ts";
-import { fragmentsAt } from "../read/stored-fragments.ts";
-import { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import { scanKeys } from "../servers/scan-keys.ts";
 import { Script } from "../servers/script.ts";
 import { commandsOf } from "../servers/server-commands.ts";
 import type { Servers } from "../servers/servers.ts";
 import { OldColumns } from "./old-columns.ts";
+import { type ReadBucket, readFragments, readHost } from "./old-fragments.ts";
 
 /** The keys that a host may have. */
 export interface OldHost {
@@ -72,7 +70,6 @@ export class OldKeys {
   readonly #servers: Servers;
   readonly #commands: BinaryCommands;
   readonly #keys: KeySpace;
-  readonly #seriesLists = new KnownSeriesLists();
 
   constructor(servers: Servers, commands: BinaryCommands, keys: KeySpace) {
     this.#servers = servers;
@@ -114,15 +111,17 @@ export class OldKeys {
   hostPiece(hostId: string): OldPiece {
     const keys = this.#keys;
     const load = async (): Promise<LoadedPiece> => {
-      const deps = { servers: this.#servers, keys, seriesLists: this.#seriesLists };
-      const [record] = await readHashes(deps, [hostId]);
-      const { latestFragments, metadata } = (await withPointers(deps, [{ hostId, record: record! }]))[0]!;
+      const [entries] = await this.#commands.read(hostId, ["HGETALL", keys.host(hostId)]);
+      const { newest, metadata } = await readHost(
+        this.#bucketReader(hostId),
+        entries as readonly Uint8Array[],
+      );
       const columns = new OldColumns();
-      columns.addFragments(latestFragments);
+      columns.addFragments(newest);
       // Each last value is also a sample of another piece, unless it has expired.
       columns.damage.clear();
       const remove = () => this.#unlink(hostId, [keys.host(hostId), keys.series(hostId)]);
-      return { columns, metadata, bytes: bytesOf(latestFragments.map(({ bytes }) => bytes)), remove };
+      return { columns, metadata, bytes: bytesOf(newest.map(({ bytes }) => bytes)), remove };
     };
     return { hostId, range: allTime, bytes: assumedBytes, load };
   }
@@ -152,7 +151,7 @@ export class OldKeys {
     const places = fields.flatMap((field) => {
       const name = readFragmentField(field);
       const list = hasValuesAlone(field) ? seriesListIdOf(field) : "";
-      return name === undefined ? [] : [{ ...name, hostId, bucketStartMs, field, list }];
+      return name === undefined ? [] : [{ ...name, field, list }];
     });
     // The fragments of one series list make long columns.
     places.sort((a, b) => (a.list === b.list ? a.timestampMs - b.timestampMs : a.list < b.list ? -1 : 1));
@@ -161,19 +160,21 @@ export class OldKeys {
     return Array.from({ length }, (_, page): OldPiece => {
       const own = places.slice(page * fragmentsPerPiece, (page + 1) * fragmentsPerPiece);
       const load = async (): Promise<LoadedPiece> => {
-        const deps = { servers: this.#servers, keys: this.#keys, seriesLists: this.#seriesLists };
+        const ownFields = own.map(({ field }) => field);
         const columns = new OldColumns();
-        const fragments = (await fragmentsAt(deps, own)).flatMap((bytes, i) => {
-          if (bytes === undefined) return [];
-          const { timestampMs, idHigh, idLow } = own[i]!;
-          const { high, low } = murmur3(bytes);
-          if (high === idHigh && low === idLow) return [{ timestampMs, bytes }];
-          columns.damage.add(`the fragment at ${timestampMs} does not match its id`);
-          return [];
-        });
+        const fragments = (await readFragments(this.#bucketReader(hostId), bucketStartMs, ownFields)).flatMap(
+          (bytes, i) => {
+            if (bytes === undefined) return [];
+            const { timestampMs, idHigh, idLow } = own[i]!;
+            const { high, low } = murmur3(bytes);
+            if (high === idHigh && low === idLow) return [{ timestampMs, bytes }];
+            columns.damage.add(`the fragment at ${timestampMs} does not match its id`);
+            return [];
+          },
+        );
         columns.addFragments(fragments);
         const commands = [
-          ...(own.length > 0 ? [["HDEL", key, ...own.map(({ field }) => field)]] : []),
+          ...(own.length > 0 ? [["HDEL", key, ...ownFields]] : []),
           ...(page === length - 1 ? [evaluate(removeBucketScript, [key], [])] : []),
         ];
         const remove = () => this.#commands.send(hostId, ...commands);
@@ -242,6 +243,10 @@ export class OldKeys {
         `${keys.prefix}:changes:{${partition}}`,
       ]);
     await this.#unlink("0", [keys.trimmed()]);
+  }
+
+  #bucketReader(hostId: string): ReadBucket {
+    return (startMs, fields) => this.#valuesOf(hostId, this.#keys.metrics(hostId, startMs), fields);
   }
 
   #unlink(tag: string, keys: readonly string[]): Promise<unknown> {
