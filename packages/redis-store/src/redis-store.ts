@@ -4,6 +4,7 @@ import {
   blockMs,
   type ColumnSlice,
   type CompiledMatchers,
+  compileMatchers,
   type Deletion,
   type Durability,
   type Fragment,
@@ -137,7 +138,7 @@ export class RedisStore extends BaseStore implements CompleteStore {
     this.#limits = limitsOf(this.#options);
     const { now } = deps;
     this.#conflictGuard = new ConflictGuard({
-      select: (selector) => this.select(selector),
+      select: (selector) => this.#selectOfHost(selector),
       now,
       isShared: true,
     });
@@ -291,6 +292,18 @@ export class RedisStore extends BaseStore implements CompleteStore {
       let next = 0;
       return screened.map((result) => result ?? written[next++]!);
     });
+  }
+
+  /** Reads the selector's only host. Unlike {@link select}, it needs no server but that host's. */
+  async *#selectOfHost({ hostIds, matchers = [], range }: SampleSelector): AsyncGenerator<HostRuns> {
+    const hostId = hostIds![0]!;
+    const compiled = compileMatchers(matchers);
+    for await (const { columns, missing } of this.read({
+      hostId,
+      ...range,
+      wants: (series) => compiled.matchesSeries(series),
+    }))
+      yield { hostId, runs: columns, missing };
   }
 
   async #guardedWrite(fragments: readonly Fragment[], isLimited: boolean): Promise<readonly WriteFate[]> {

@@ -50,6 +50,8 @@ const deleting = retry("samples were deleted during the write");
 
 /** The share of the time that reads for fragments with the check `bounded` may take. */
 const readLimits = { share: 0.02, burstMs: 1_000, taskMsMin: 0.1 } as const;
+/** The reads of a shared store mostly wait for its servers, so this many run at once. */
+const sharedReadsMax = 32;
 /** After a conflict, all fragments are compared for this long, because its sender probably has more. */
 const strictMs = 600_000;
 /** The most labels, and values of each, by which a read is narrowed. */
@@ -78,23 +80,28 @@ export class ConflictGuard {
     const first = await write(fragments, this.#screen);
     if (!first.includes(mustCompare) && !first.includes(mayCompare)) return first;
     const fates = [...first];
-    const suspects = fates.flatMap((fate, index): Suspect[] =>
+    const all = fates.flatMap((fate, index): Suspect[] =>
       fate === mustCompare || fate === mayCompare
         ? [{ index, fragment: fragments[index]!, isOptional: fate === mayCompare, conflicts: [] }]
         : [],
     );
     const deleteSteps = this.#deleteSteps;
-    try {
-      for (const group of groupsOf(suspects)) {
+    const compare = async (group: readonly Suspect[]): Promise<void> => {
+      try {
         if (!this.#isStrict && group.every(({ isOptional }) => isOptional))
           await this.#budget.run(() => this.#compare(group));
         else await this.#compare(group);
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+        // The other hosts may be on servers that respond.
+        for (const { index } of group) fates[index] = retry(error.message);
       }
-    } catch (error) {
-      if (!(error instanceof StoreError)) throw error;
-      for (const { index } of suspects) fates[index] = retry(error.message);
-      return fates;
-    }
+    };
+    const groups = [...groupsOf(all)];
+    const atOnce = this.#deps.isShared ? sharedReadsMax : 1;
+    for (let begin = 0; begin < groups.length; begin += atOnce)
+      await Promise.all(groups.slice(begin, begin + atOnce).map(compare));
+    const suspects = all.filter(({ index }) => fates[index] === first[index]);
     const given = new Set(suspects.map(({ fragment }) => fragment));
     const second = await write(
       suspects.map(({ fragment, conflicts }) => withStoredValues(fragment, conflicts)),
