@@ -1,3 +1,4 @@
+import { escapeGlob } from "../keys/glob.ts";
 import { KeySpace } from "../keys/key-space.ts";
 
 /** The hash tag of all keys that describe the store. They share a slot, so that they change and fail over together. */
@@ -8,14 +9,19 @@ const recordHashes = 16;
 
 /** Builds the names of the engine's keys. Each journal and each blob has a hash tag, and so a slot, of its own. */
 export class EngineKeys {
-  /** Hash: the current opening of the store, its number of batches, and its high-water marks. */
+  /** Hash: the index of the log's first entry, and the lock. */
   readonly manifest: string;
-  /** Set: the ids of the journals. */
-  readonly journals: string;
+  /** List: the last changes of the records. */
+  readonly log: string;
+  /** Hashes: the states of the processes that have the store open, and the last states of those that had. */
+  readonly members: string;
+  readonly formerMembers: string;
   /** Hash: the size of each blob, by name. */
   readonly blobs: string;
   /** A sorted set with the keys of all records, followed by the hashes with their values. */
   readonly records: readonly string[];
+  /** Patterns for SCAN that match the keys of journals and of blobs. */
+  readonly samplePatterns: readonly string[];
   readonly #prefix: string;
 
   /** @throws {RangeError} if the prefix is invalid */
@@ -23,10 +29,18 @@ export class EngineKeys {
     this.#prefix = new KeySpace(prefix).prefix;
     const named = (name: string): string => `${prefix}:${name}:{${manifestTag}}`;
     this.manifest = named("manifest");
-    this.journals = named("journals");
+    this.log = named("log");
+    this.members = named("members");
+    this.formerMembers = named("former-members");
     this.blobs = named("blobs");
     const values = Array.from({ length: recordHashes }, (_, hash) => `${named("records")}:${hash}`);
     this.records = [named("records"), ...values];
+    this.samplePatterns = ["journal", "blob"].map((kind) => `${escapeGlob(prefix)}:${kind}:{*`);
+  }
+
+  /** All keys of the manifest's slot. */
+  get all(): readonly string[] {
+    return [this.manifest, this.log, this.members, this.formerMembers, this.blobs, ...this.records];
   }
 
   /** List: the end of a journal, while its writer may append. */

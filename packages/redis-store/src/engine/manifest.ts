@@ -1,98 +1,112 @@
-import { randomUUID } from "node:crypto";
-import { StoreError } from "@mon/store";
-import type { MarkFile } from "@mon/store-engine/internal";
-import { Script } from "../servers/script.ts";
+import type { Heartbeat, StoredRoster } from "@mon/store-engine/internal";
+import { evenWhenFull, Script } from "../servers/script.ts";
 import type { Reply } from "../wire/reply.ts";
 import { type Argument, type BinaryCommands, evaluate, textOf } from "./binary-commands.ts";
 import { type EngineKeys, manifestTag } from "./engine-keys.ts";
 
-/** Begins each script that changes the manifest's slot. Its first key is the manifest, and its first argument the caller's opening. */
-export const fence = `if redis.call('HGET', KEYS[1], 'opening') ~= ARGV[1] then
-  return redis.error_reply('FENCED the store has been opened again, or has lost its manifest')
+/** The keys of both scripts are the manifest, the members and the former members. A member's value is its serial, a space and its state. */
+const freeLock = `local function free(field)
+  if redis.call('HGET', KEYS[1], field) == ARGV[1] then redis.call('HDEL', KEYS[1], field) end
 end`;
 
-/** Arguments: the new opening, and the beginnings of the openings that it may replace. Without those, it replaces any. */
-const claimScript = new Script(`local former = redis.call('HGET', KEYS[1], 'opening') or ''
-local isAllowed = former == '' or #ARGV == 1
-for i = 2, #ARGV do isAllowed = isAllowed or string.sub(former, 1, #ARGV[i]) == ARGV[i] end
-if not isAllowed then return false end
-redis.call('HSET', KEYS[1], 'opening', ARGV[1])
-return {former, tonumber(redis.call('HGET', KEYS[1], 'batches') or '0')}`);
+/** Arguments: the fields of a `Heartbeat`. */
+const beatScript = new Script(`${freeLock}
+${evenWhenFull("KEYS[2]")}
+local last = redis.call('HGET', KEYS[2], ARGV[1])
+local isNext = last and tonumber(string.match(last, '^%d+')) < tonumber(ARGV[2])
+if isNext or (not last and ARGV[2] == '1' and redis.call('HEXISTS', KEYS[3], ARGV[1]) == 0) then
+  redis.call('HSET', KEYS[2], ARGV[1], ARGV[2] .. ' ' .. ARGV[3])
+  if ARGV[4] ~= 'keep' then free('holder') end
+  if ARGV[4] == 'free' then free('next') end
+  if ARGV[4] == 'take' then
+    redis.call('HSETNX', KEYS[1], 'next', ARGV[1])
+    if redis.call('HGET', KEYS[1], 'next') == ARGV[1] and redis.call('HSETNX', KEYS[1], 'holder', ARGV[1]) == 1 then
+      redis.call('HSET', KEYS[1], 'batch', ARGV[5] + 1)
+      free('next')
+    end
+  end
+end
+for _, field in ipairs({'holder', 'next'}) do
+  local member = redis.call('HGET', KEYS[1], field)
+  if member and redis.call('HEXISTS', KEYS[2], member) == 0 then redis.call('HDEL', KEYS[1], field) end
+end
+return {redis.call('HGETALL', KEYS[2]), redis.call('HGETALL', KEYS[3]), redis.call('HMGET', KEYS[1], 'holder', 'next')}`);
 
-/** Runs one command on the second key. */
-const changeScript = new Script(`${fence}
-return redis.call(ARGV[2], KEYS[2], unpack(ARGV, 3))`);
+/** Arguments: a member, and its last serial or else its last state. */
+const leaveScript = new Script(`${freeLock}
+local state = ARGV[3]
+if not state then
+  local serial
+  serial, state = string.match(redis.call('HGET', KEYS[2], ARGV[1]) or '', '^(%d+) (.*)')
+  if serial ~= ARGV[2] then return 0 end
+end
+redis.call('HDEL', KEYS[2], ARGV[1])
+redis.call('HSET', KEYS[3], ARGV[1], state)
+free('holder')
+free('next')
+return 1`);
 
-export const manifestScripts: readonly Script[] = [claimScript, changeScript];
+export const manifestScripts: readonly Script[] = [beatScript, leaveScript];
 
-/**
- * Gives one process the use of a store. Each opening has an id, and the manifest's slot takes changes only from the last one. That
- * also keeps out a command of an earlier opening that arrives late.
- */
+/** The members of a store and its lock. They are in the slot of the records, so one script can check the lock and change those. */
 export class Manifest {
   readonly #commands: BinaryCommands;
   readonly #keys: EngineKeys;
-  readonly #process = randomUUID();
-  #openings = 0;
-  /** The openings that this process may replace: its own, and the one before, which a failover may bring back. */
-  #replaceable: readonly string[] = [];
-  #marks: Uint8Array | undefined;
-
-  /** The marks are also kept in memory, because a server that loses the end of a log usually loses the marks with it. */
-  readonly marks: MarkFile = {
-    read: async () => {
-      if (this.#marks !== undefined) return this.#marks;
-      const [stored] = await this.#commands.read(manifestTag, ["HGET", this.#keys.manifest, "marks"]);
-      return stored instanceof Uint8Array ? stored : new Uint8Array();
-    },
-    write: async (bytes) => {
-      this.#marks = bytes;
-      await this.change("HSET", this.#keys.manifest, "marks", bytes);
-    },
-    sync: async () => {},
-  };
 
   constructor(commands: BinaryCommands, keys: EngineKeys) {
     this.#commands = commands;
     this.#keys = keys;
   }
 
-  /**
-   * Begins an opening. The first takes the store from any other process.
-   *
-   * @returns the number of batches that the records have had
-   * @throws {StoreError} STORE_LOCKED if another process has opened the store since this one did
-   */
-  async claim(): Promise<number> {
-    this.#openings++;
-    const command = evaluate(claimScript, [this.#keys.manifest], [this.#opening, ...this.#replaceable]);
-    const [reply] = await this.#commands.send(manifestTag, command);
-    if (reply === null) throw new StoreError("STORE_LOCKED", "another process has the store open");
-    const [former, batches] = reply as [Uint8Array, number];
-    if (this.#replaceable.length === 0)
-      this.#replaceable = [this.#process, textOf(former)].filter((id) => id !== "");
-    return batches;
-  }
-
   /** Throws unless the manifest's server takes writes. */
   async probe(): Promise<void> {
-    await this.#commands.send(manifestTag, ["HSET", this.#keys.manifest, "probe", ""]);
+    await this.change("HSET", this.#keys.manifest, "probe", "");
   }
 
   /** Runs a command on a key of the manifest's slot. */
   async change(command: string, key: string, ...args: readonly Argument[]): Promise<void> {
-    await this.run(changeScript, [key], [command, ...args]);
+    await this.#commands.send(manifestTag, [command, key, ...args]);
   }
 
-  /** Runs a script that begins with {@link fence}. */
-  async run(script: Script, keys: readonly string[], args: readonly Argument[]): Promise<Reply> {
-    const command = evaluate(script, [this.#keys.manifest, ...keys], [this.#opening, ...args]);
-    return (await this.#commands.send(manifestTag, command))[0]!;
+  async beat({ memberId, serial, state, lock, batch }: Heartbeat): Promise<StoredRoster> {
+    const reply = await this.#run(beatScript, [memberId, serial, state, lock, batch]);
+    const [members, former, [holder, next]] = reply as readonly [Reply, Reply, readonly Reply[]];
+    const memberOf = (text: string): Pick<Heartbeat, "serial" | "state"> => ({
+      serial: Number.parseInt(text, 10),
+      state: text.slice(text.indexOf(" ") + 1),
+    });
+    return {
+      members: new Map(Array.from(fieldsOf(members), ([id, text]) => [id, memberOf(text)])),
+      former: fieldsOf(former),
+      holderId: holder === null ? undefined : textOf(holder),
+      isLockAwaited: next !== null,
+    };
   }
 
-  get #opening(): string {
-    return `${this.#process}:${this.#openings}`;
+  async expel(memberId: string, serial: number): Promise<void> {
+    await this.#run(leaveScript, [memberId, serial]);
   }
+
+  async leave(memberId: string, state: string): Promise<void> {
+    await this.#run(leaveScript, [memberId, "", state]);
+  }
+
+  async formerStates(): Promise<StoredRoster["former"]> {
+    return fieldsOf((await this.#commands.read(manifestTag, ["HGETALL", this.#keys.formerMembers]))[0]!);
+  }
+
+  async #run(script: Script, args: readonly Argument[]): Promise<Reply> {
+    const { manifest, members, formerMembers } = this.#keys;
+    return (
+      await this.#commands.send(manifestTag, evaluate(script, [manifest, members, formerMembers], args))
+    )[0]!;
+  }
+}
+
+/** Converts a reply to HGETALL whose fields and values are ASCII. */
+function fieldsOf(reply: Reply): Map<string, string> {
+  const texts = (reply as readonly Reply[]).map(textOf);
+  return new Map(texts.flatMap((text, i) => (i % 2 === 0 ? [[text, texts[i + 1]!] as const] : [])));
 }
 
 /** What the journals, the blobs and the records of a store share. */

@@ -3,6 +3,7 @@ import {
   type Backend,
   type Reserve,
   type ReserveDeps,
+  type SharingTimes,
   type Storage,
   type VerifyDeps,
   verifySegments,
@@ -16,7 +17,9 @@ import { EngineKeys } from "./engine-keys.ts";
 import { Manifest, manifestScripts, type StoreAccess } from "./manifest.ts";
 import { type BlobPolicy, RedisBlobs } from "./redis-blobs.ts";
 import { journalScripts, RedisJournals } from "./redis-journals.ts";
+import { logScripts } from "./redis-log.ts";
 import { RedisRecords, recordScripts } from "./redis-records.ts";
+import { defaultTimes, sharingOf } from "./redis-sharing.ts";
 
 export interface RedisBackendDeps {
   readonly servers: ServersOptions;
@@ -25,6 +28,7 @@ export interface RedisBackendDeps {
   readonly prefix?: string;
   /** The number of servers, primary included, that must have a write. Default 1. */
   readonly copies?: number;
+  readonly times?: Partial<SharingTimes>;
   /** Connects and applies the policies of a complete store. Without it, no key expires, and nothing checks the servers. */
   readonly services?: StoreServices;
 }
@@ -60,13 +64,14 @@ export class RedisBackend implements Backend {
   async open(): Promise<Storage> {
     this.#connected ??= await this.#connect();
     const connected = this.#connected;
-    const database = new RedisRecords(connected, await connected.manifest.claim());
-    return { database, journals: await RedisJournals.open(connected), blobs: connected.blobs };
+    const journals = new RedisJournals(connected);
+    const shared = sharingOf({ ...connected, journals, times: { ...defaultTimes, ...this.#deps.times } });
+    return { database: new RedisRecords(connected), journals, blobs: connected.blobs, shared };
   }
 
   async #connect(): Promise<Connected> {
     const { now, copies = 1 } = this.#deps;
-    const scripts = [...manifestScripts, ...recordScripts, ...journalScripts];
+    const scripts = [...manifestScripts, ...logScripts, ...recordScripts, ...journalScripts];
     const watched = await this.#deps.services?.connect(scripts);
     const servers = watched?.servers ?? (await openServers(this.#deps.servers, { scripts, now }));
     const commands = watched?.commands ?? new BinaryCommands(servers, copies);

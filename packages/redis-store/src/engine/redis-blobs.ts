@@ -113,6 +113,17 @@ export class RedisBlobs implements Blobs, BlobParts {
     return [...this.#sizes.keys()];
   }
 
+  /** Whether all parts of a blob exist. */
+  async isWhole(name: string, bytes: number): Promise<boolean> {
+    const { commands, keys } = this.#access;
+    const length = Math.ceil(bytes / partBytes);
+    const found = await commands.read(
+      name,
+      ...Array.from({ length }, (_, i) => ["EXISTS", keys.blobPart(name, i)]),
+    );
+    return !found.includes(0);
+  }
+
   async stat(name: string): Promise<{ bytes: number; modifiedMs: number }> {
     const bytes = this.#sizes.get(name);
     if (bytes === undefined) throw new StoreError("STORE_CORRUPT", `${name}: the segment is missing`);

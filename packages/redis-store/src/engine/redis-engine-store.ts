@@ -7,7 +7,7 @@ export interface RedisEngineStoreDeps extends EngineStoreDeps, RedisBackendDeps 
 
 /**
  * The embedded store's engine with its data in Redis. It is not part of the API, and its keys may change, because it cannot replace
- * `RedisStore` yet: only the process that opened it last may use it, and no key expires.
+ * `RedisStore` yet: no key expires.
  */
 export class RedisEngineStore extends EngineStore implements CompleteStore {
   readonly kind = "redis";

@@ -1,10 +1,21 @@
-import { randomUUID } from "node:crypto";
 import { StoreError } from "@mon/store";
-import type { JournalFile, Journals, MarkFile } from "@mon/store-engine/internal";
+import type { Commit, JournalFile, Journals, JournalTail, MarkFile } from "@mon/store-engine/internal";
 import { Script } from "../servers/script.ts";
+import type { Reply } from "../wire/reply.ts";
 import { evaluate, textOf } from "./binary-commands.ts";
-import { manifestTag } from "./engine-keys.ts";
 import type { StoreAccess } from "./manifest.ts";
+
+/** A journal continues in a new key at this size, because a server blocks while it moves a key to another. */
+const partBytesMin = 4 * 1024 * 1024;
+/** A new journal expires after this time unless it was listed. */
+const unlistedMs = 3_600_000;
+/** Each commit is preceded by its position, so that the records after a lost part keep theirs. */
+const positionBytes = 8;
+
+/** Keys: the open list. */
+const createScript =
+  new Script(`if redis.call('EXISTS', KEYS[1]) == 0 then redis.call('RPUSH', KEYS[1], 0) end
+return redis.call('PEXPIRE', KEYS[1], ${unlistedMs})`);
 
 /** Keys: the open list, and the sealed one. */
 const sealScript =
@@ -16,132 +27,122 @@ const continueScript = new Script(`if redis.call('LLEN', KEYS[1]) ~= tonumber(AR
 redis.call('RENAME', KEYS[1], KEYS[2])
 return redis.call('RPUSH', KEYS[1], ARGV[2])`);
 
-export const journalScripts: readonly Script[] = [sealScript, continueScript];
+/**
+ * Keys: the open list, the sealed one, and a part. Arguments: the number of that part, and an index in it. Returns the number of
+ * finished parts and the elements from there on, or nil without a journal.
+ */
+const readScript = new Script(`local last = KEYS[1]
+local parts = redis.call('LINDEX', last, 0)
+if not parts then
+  last = KEYS[2]
+  parts = redis.call('LINDEX', last, 0)
+end
+if not parts then return false end
+parts = tonumber(parts)
+return {parts, redis.call('LRANGE', parts == tonumber(ARGV[1]) and last or KEYS[3], ARGV[2], -1)}`);
 
-/** A journal continues in a new key at this size, because a server blocks while it moves a key to another. */
-const partBytesMin = 4 * 1024 * 1024;
-/** A new journal expires after this time unless it was registered. */
-const unregisteredMs = 3_600_000;
-/** Each commit is preceded by its position, so that the records after a lost part keep theirs. */
-const positionBytes = 8;
+export const journalScripts: readonly Script[] = [createScript, sealScript, continueScript, readScript];
 
-/** The journals of a store. Each holds one generation, and is deleted when that is flushed. */
-export class RedisJournals implements Journals {
-  readonly durability = "memory";
-  readonly marks: MarkFile;
-  readonly #access: StoreAccess;
-  readonly #all: Set<RedisJournal>;
-  #deleting: Promise<void> = Promise.resolve();
-
-  private constructor(access: StoreAccess, journals: readonly RedisJournal[]) {
-    this.marks = access.manifest.marks;
-    this.#access = access;
-    this.#all = new Set(journals);
-  }
-
-  /** Seals the journals of earlier openings, whose writers then acknowledge nothing more. */
-  static async open(access: StoreAccess): Promise<RedisJournals> {
-    const [ids] = await access.commands.read(manifestTag, ["SMEMBERS", access.keys.journals]);
-    const journals = (ids as readonly Uint8Array[]).map((id) => new RedisJournal(access, textOf(id)));
-    for (const journal of journals) await journal.seal();
-    return new RedisJournals(access, journals);
-  }
-
-  get all(): readonly JournalFile[] {
-    return [...this.#all];
-  }
-
-  acquire(): Promise<JournalFile> {
-    const journal = new RedisJournal(this.#access, randomUUID());
-    this.#all.add(journal);
-    const created = journal.create().then(() => journal);
-    // The first commit reports the failure, but there may be none.
-    created.catch(() => {});
-    return created;
-  }
-
-  release(journal: RedisJournal): void {
-    this.#all.delete(journal);
-    // A journal that cannot be deleted now stays registered, so the next opening deletes it.
-    this.#deleting = this.#deleting.then(() => journal.delete()).catch(() => {});
-  }
-
-  shrink(): Promise<void> {
-    return this.#deleting;
-  }
-
-  close(): Promise<void> {
-    return this.#deleting;
-  }
-}
+/** The marks of a shared store are part of its heartbeats. */
+const noMarks: MarkFile = { read: async () => new Uint8Array(), write: async () => {}, sync: async () => {} };
 
 /**
- * A chain of lists. Each begins with the number of the lists before it, and then has one element for each commit. Only the last list
- * has the name to which the writer appends, so renaming it seals the whole chain.
+ * The journals of a store. Each holds one generation of one process, in a chain of lists. A list begins with the number of the lists
+ * before it, and then has one element for each commit. Only the last list has the name to which the writer appends, so renaming it
+ * seals the whole chain.
  */
-class RedisJournal implements JournalFile {
+export class RedisJournals implements Journals {
+  readonly durability = "memory";
+  readonly marks: MarkFile = noMarks;
+  /** A process continues no earlier journal. It follows them, like those of others. */
+  readonly all: readonly JournalFile[] = [];
+  readonly #access: StoreAccess;
+
+  constructor(access: StoreAccess) {
+    this.#access = access;
+  }
+
+  async acquire(name: string): Promise<RedisJournal> {
+    const { commands, keys } = this.#access;
+    await commands.send(name, evaluate(createScript, [keys.openJournal(name)], []));
+    return new RedisJournal(this.#access, name);
+  }
+
+  async keep(name: string): Promise<void> {
+    const { commands, keys } = this.#access;
+    await commands.send(name, ["PERSIST", keys.openJournal(name)]);
+  }
+
+  tailOf(name: string): JournalTail {
+    const { commands, keys } = this.#access;
+    let part = 0;
+    let index = 1;
+    return {
+      async next() {
+        const names = [keys.openJournal(name), keys.sealedJournal(name), keys.journalPart(name, part)];
+        const [reply] = await commands.read(name, evaluate(readScript, names, [part, index]));
+        if (reply === null) return undefined;
+        const [parts, elements] = reply as readonly [number, readonly Uint8Array[]];
+        const hasMore = parts > part;
+        index = hasMore ? 1 : index + elements.length;
+        if (hasMore) part++;
+        return { commits: elements.map(commitOf), hasMore };
+      },
+    };
+  }
+
+  async seal(name: string): Promise<void> {
+    const { commands, keys } = this.#access;
+    await commands.send(name, evaluate(sealScript, [keys.openJournal(name), keys.sealedJournal(name)], []));
+  }
+
+  async remove(name: string): Promise<void> {
+    const { commands, keys } = this.#access;
+    const ends = [keys.openJournal(name), keys.sealedJournal(name)];
+    const counts = await commands.read(name, ...ends.map((key) => ["LINDEX", key, 0]));
+    const length = Math.max(...counts.map((count) => Number(textOf(count))));
+    const parts = Array.from({ length }, (_, part) => keys.journalPart(name, part));
+    await commands.send(name, ...[...parts, ...ends].map((key) => ["UNLINK", key]));
+  }
+
+  release(): void {}
+
+  async shrink(): Promise<void> {}
+
+  async close(): Promise<void> {}
+}
+
+/** A journal of this process. */
+export class RedisJournal implements JournalFile {
   readonly path: string;
   readonly canContinue = false;
   readonly #access: StoreAccess;
-  readonly #id: string;
+  readonly #name: string;
   /** The number of earlier lists, and the length and size of the last. */
   #parts = 0;
   #length = 1;
   #bytes = 0;
+  /** Increases when a commit begins, and when it has succeeded. */
+  #steps = 0;
 
-  constructor(access: StoreAccess, id: string) {
-    this.path = access.keys.openJournal(id);
+  constructor(access: StoreAccess, name: string) {
+    this.path = access.keys.openJournal(name);
     this.#access = access;
-    this.#id = id;
+    this.#name = name;
   }
 
-  /** The list exists before it is registered. Otherwise another process could try to seal it too early. */
-  async create(): Promise<void> {
-    const { commands, manifest, keys } = this.#access;
-    await commands.send(
-      this.#id,
-      ["MULTI"],
-      ["RPUSH", this.path, 0],
-      ["PEXPIRE", this.path, unregisteredMs],
-      ["EXEC"],
-    );
-    await manifest.change("SADD", keys.journals, this.#id);
-    await commands.send(this.#id, ["PERSIST", this.path]);
-  }
-
-  async seal(): Promise<void> {
-    const { commands, keys } = this.#access;
-    await commands.send(this.#id, evaluate(sealScript, [this.path, keys.sealedJournal(this.#id)], []));
-  }
-
-  /** Reads a sealed journal. */
+  /** It is new when it is acquired. */
   async read(): Promise<Uint8Array> {
-    const { keys } = this.#access;
-    const [parts, ...commits] = await this.#elementsOf(keys.sealedJournal(this.#id));
-    this.#parts = Number(textOf(parts));
-    for (let part = 0; part < this.#parts; part++)
-      for (const commit of (await this.#elementsOf(keys.journalPart(this.#id, part))).slice(1))
-        commits.push(commit);
-    const size = commits.reduce(
-      (max, commit) => Math.max(max, positionOf(commit) + commit.length - positionBytes),
-      0,
-    );
-    const bytes = new Uint8Array(size);
-    for (const commit of commits) bytes.set(commit.subarray(positionBytes), positionOf(commit));
-    return bytes;
-  }
-
-  async #elementsOf(key: string): Promise<readonly Uint8Array[]> {
-    const [elements] = await this.#access.commands.read(this.#id, ["LRANGE", key, 0, -1]);
-    return elements as readonly Uint8Array[];
+    return new Uint8Array();
   }
 
   async commit(bytes: Uint8Array, position: number): Promise<void> {
     const { commands, keys } = this.#access;
+    this.#steps++;
     if (this.#bytes >= partBytesMin) {
-      const part = keys.journalPart(this.#id, this.#parts++);
+      const part = keys.journalPart(this.#name, this.#parts++);
       const [length] = await commands.send(
-        this.#id,
+        this.#name,
         evaluate(continueScript, [this.path, part], [this.#length, this.#parts]),
       );
       this.#expectLength(length, 1);
@@ -149,12 +150,13 @@ class RedisJournal implements JournalFile {
     }
     const head = Buffer.alloc(positionBytes);
     head.writeDoubleLE(position);
-    const [length] = await commands.send(this.#id, ["RPUSHX", this.path, [head, bytes]]);
+    const [length] = await commands.send(this.#name, ["RPUSHX", this.path, [head, bytes]]);
     this.#expectLength(length, this.#length + 1);
     this.#bytes += bytes.length;
+    this.#steps++;
   }
 
-  #expectLength(length: unknown, expected: number): void {
+  #expectLength(length: Reply | undefined, expected: number): void {
     if (length !== expected)
       throw new StoreError(
         "STORE_UNAVAILABLE",
@@ -163,20 +165,19 @@ class RedisJournal implements JournalFile {
     this.#length = expected;
   }
 
-  /** Sealing has waited for the replicas, which then have all earlier writes too. */
-  async sync(): Promise<void> {}
-
-  async delete(): Promise<void> {
-    const { commands, manifest, keys } = this.#access;
-    const parts = Array.from({ length: this.#parts }, (_, part) => keys.journalPart(this.#id, part));
-    await commands.send(
-      this.#id,
-      ...[...parts, this.path, keys.sealedJournal(this.#id)].map((key) => ["UNLINK", key]),
-    );
-    await manifest.change("SREM", keys.journals, this.#id);
+  /** A commit that is under way makes this check itself. */
+  async isWritable(): Promise<boolean> {
+    const steps = this.#steps;
+    if (steps % 2 === 1) return true;
+    const [length] = await this.#access.commands.read(this.#name, ["LLEN", this.path]);
+    return length === this.#length || steps !== this.#steps;
   }
+
+  /** Each commit has waited for the replicas. */
+  async sync(): Promise<void> {}
 }
 
-function positionOf(commit: Uint8Array): number {
-  return new DataView(commit.buffer, commit.byteOffset).getFloat64(0, true);
+function commitOf(element: Uint8Array): Commit {
+  const position = new DataView(element.buffer, element.byteOffset).getFloat64(0, true);
+  return { position, bytes: element.subarray(positionBytes) };
 }

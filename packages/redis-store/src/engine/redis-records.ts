@@ -12,53 +12,48 @@ import type {
 import { Script } from "../servers/script.ts";
 import { type Argument, evaluate } from "./binary-commands.ts";
 import { manifestTag } from "./engine-keys.ts";
-import { fence, type StoreAccess } from "./manifest.ts";
+import type { StoreAccess } from "./manifest.ts";
 
-/** The keys of each script are the manifest, the sorted set of keys, and the hashes of values. */
-const hashOf = `local function hashOf(key)
-  return KEYS[3 + tonumber(string.sub(redis.sha1hex(key), 1, 1), 16)]
+/** @param first - the index among a script's keys of the sorted set of keys, which the hashes of values follow */
+function hashOf(first: number): string {
+  return `local function hashOf(key)
+  return KEYS[${first + 1} + tonumber(string.sub(redis.sha1hex(key), 1, 1), 16)]
 end`;
+}
 
-/** Arguments: the opening, the number of earlier batches, and pairs of a key and its value. An empty value deletes the key. */
-const writeScript = new Script(`${fence}
-${hashOf}
-if (redis.call('HGET', KEYS[1], 'batches') or '0') ~= ARGV[2] then
-  return redis.error_reply('FENCED the server has lost earlier writes')
-end
-redis.call('HINCRBY', KEYS[1], 'batches', 1)
-for i = 3, #ARGV, 2 do
-  if #ARGV[i + 1] == 0 then
-    redis.call('ZREM', KEYS[2], ARGV[i])
-    redis.call('HDEL', hashOf(ARGV[i]), ARGV[i])
-  else
-    redis.call('ZADD', KEYS[2], 0, ARGV[i])
-    redis.call('HSET', hashOf(ARGV[i]), ARGV[i], ARGV[i + 1])
+/** Defines a Lua function that applies the result of {@link pairsOf}, from an index of the arguments on. See {@link hashOf} for `first`. */
+export function changeRecords(first: number): string {
+  return `${hashOf(first)}
+local function changeRecords(from)
+  for i = from, #ARGV, 2 do
+    if #ARGV[i + 1] == 0 then
+      redis.call('ZREM', KEYS[${first}], ARGV[i])
+      redis.call('HDEL', hashOf(ARGV[i]), ARGV[i])
+    else
+      redis.call('ZADD', KEYS[${first}], 0, ARGV[i])
+      redis.call('HSET', hashOf(ARGV[i]), ARGV[i], ARGV[i + 1])
+    end
   end
-end
-return 0`);
+end`;
+}
 
-/** Arguments: the opening, the bounds of a range, and a limit. Returns the number of deleted keys. */
-const clearScript = new Script(`${fence}
-${hashOf}
-local keys = redis.call('ZRANGEBYLEX', KEYS[2], ARGV[2], ARGV[3], 'LIMIT', 0, ARGV[4])
-for _, key in ipairs(keys) do
-  redis.call('ZREM', KEYS[2], key)
-  redis.call('HDEL', hashOf(key), key)
-end
-return #keys`);
+/** Returns pairs of a key and its value. An empty value deletes the key. */
+export function pairsOf(operations: readonly Operation[]): Argument[] {
+  return operations.flatMap((one): Argument[] => [one.key, one.type === "put" ? encoded(one.value) : ""]);
+}
 
 /** Arguments: a limit in bytes, and keys. Returns the values of the first keys: nil without a record, and '' if only the value is lost. */
-const readScript = new Script(`${hashOf}
+const readScript = new Script(`${hashOf(1)}
 local values, bytes = {}, 0
 for i = 2, #ARGV do
-  local value = redis.call('HGET', hashOf(ARGV[i]), ARGV[i]) or (redis.call('ZSCORE', KEYS[2], ARGV[i]) and '')
+  local value = redis.call('HGET', hashOf(ARGV[i]), ARGV[i]) or (redis.call('ZSCORE', KEYS[1], ARGV[i]) and '')
   values[i - 1] = value
   bytes = bytes + #(value or '')
   if bytes >= tonumber(ARGV[1]) then break end
 end
 return values`);
 
-export const recordScripts: readonly Script[] = [writeScript, clearScript, readScript];
+export const recordScripts: readonly Script[] = [readScript];
 
 /** The number of keys in one step of a scan. */
 const pageKeys = { long: 1_000, short: 64 } as const;
@@ -79,26 +74,18 @@ const noLosses: StorageLosses = {
   trim: async () => {},
 };
 
-/** The engine's records in the manifest's slot. A batch is applied only if the server has all earlier ones. */
+/** Reads the engine's records in the manifest's slot. They are written through the `RedisLog`. */
 export class RedisRecords implements Database {
   readonly tableLosses: StorageLosses = noLosses;
   readonly unreadable: readonly string[] = [];
   readonly #access: StoreAccess;
-  #batches: number;
 
-  /** @param batches - the number of batches that the server has applied */
-  constructor(access: StoreAccess, batches: number) {
+  constructor(access: StoreAccess) {
     this.#access = access;
-    this.#batches = batches;
   }
 
-  async write(operations: readonly Operation[]): Promise<void> {
-    const { manifest, keys } = this.#access;
-    const pairs = operations.flatMap((one): Argument[] => [
-      one.key,
-      one.type === "put" ? encoded(one.value) : "",
-    ]);
-    await manifest.run(writeScript, keys.records, [this.#batches++, ...pairs]);
+  write(): Promise<void> {
+    return Promise.reject(new Error("the records of a shared store change only through its log"));
   }
 
   async entriesOf(keys: readonly Uint8Array[], onDamage: (reason: string) => void): Promise<Entry[]> {
@@ -135,13 +122,13 @@ export class RedisRecords implements Database {
   ): AsyncGenerator<Entry[]> {
     const {
       commands,
-      keys: { manifest, records },
+      keys: { records },
     } = this.#access;
     for (let next = 0; next < keys.length; ) {
       const wanted = keys.slice(next, next + pageKeys.long);
       const [reply] = await commands.read(
         manifestTag,
-        evaluate(readScript, [manifest, ...records], [replyBytes, ...wanted]),
+        evaluate(readScript, records, [replyBytes, ...wanted]),
       );
       const values = reply as readonly (Uint8Array | null)[];
       const entries = values.flatMap((stored, i): Entry[] => {
@@ -182,11 +169,8 @@ export class RedisRecords implements Database {
       yield key;
   }
 
-  async clear(range: KeyRange): Promise<void> {
-    const { manifest, keys } = this.#access;
-    const args = [...boundsOf(range), pageKeys.long];
-    while ((await manifest.run(clearScript, keys.records, args)) === pageKeys.long);
-  }
+  /** Only ranges of chunks and of sequence records are cleared. */
+  async clear(): Promise<void> {}
 
   /** Only chunks are measured. */
   async sizeOf(): Promise<number> {

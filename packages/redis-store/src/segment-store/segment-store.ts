@@ -485,11 +485,10 @@ export class SegmentStore extends RedisEngineStore implements CompleteStore {
 
   async #prolongKeys(): Promise<void> {
     const { commands, expiry } = this.#services.connection!;
-    const { manifest, journals, blobs, records } = this.#services.engineKeys;
     const lifetimeMs = expiry.lifetimeMs(this.contents?.segments.all.map(({ info }) => info.name) ?? []);
     const prolong = (key: string) =>
       Number.isFinite(lifetimeMs) ? ["PEXPIRE", key, lifetimeMs] : ["PERSIST", key];
-    await commands.send(manifestTag, ...[manifest, journals, blobs, ...records].map(prolong));
+    await commands.send(manifestTag, ...this.#services.engineKeys.all.map(prolong));
   }
 
   /** Returns within about a second. For servers that do not respond in that time, it reports the last known values. */

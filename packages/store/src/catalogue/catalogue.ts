@@ -283,6 +283,16 @@ export class Catalogue {
     this.#evictions++;
   }
 
+  /** Drops all that is known of hosts, in memory or evicted, so that the store can load them anew in the same turn of the event loop. */
+  discard(hostIds: readonly string[]): void {
+    this.forget(hostIds);
+    for (const hostId of hostIds) {
+      if (this.evicted.has(hostId)) this.evicted.delete(hostId);
+      this.retired.delete(hostId);
+    }
+    this.#evictions++;
+  }
+
   /**
    * Loads an evicted host back into memory, and does nothing for other hosts. Its series may have changed since the eviction if
    * other processes write to the store.

@@ -144,8 +144,8 @@ export async function latestOfHosts(
           : host.latest(filter);
       if (steps !== undefined && budget.isOver(steps)) await breathe();
     }
-    // If the host was evicted during a pause, it is looked up again.
-    if (host?.isForgotten === true && catalogue.evicted.has(hostId)) continue;
+    // If the host was evicted or replaced during a pause, it is looked up again.
+    if (host?.isForgotten === true) continue;
     pay(found?.samples.length ?? 0);
     paid = 0;
     if (found !== undefined) latest.push(found);

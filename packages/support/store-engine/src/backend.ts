@@ -8,7 +8,7 @@ export interface Backend {
   /** Names the place in messages. */
   readonly location: string;
   /**
-   * Takes exclusive use of the data. It is called again after a failure, when the former storage is closed.
+   * Takes exclusive use of the data, unless it is shared. It is called again after a failure, when the former storage is closed.
    *
    * @throws {StoreError} STORE_LOCKED, STORE_UNUSABLE, STORE_CORRUPT, STORE_UNAVAILABLE
    */

@@ -2,11 +2,12 @@ import { Backoff } from "@mon/base/internal";
 import { StoreError } from "@mon/store";
 import type { Expiry, StoreLimits } from "@mon/store/internal";
 import type { Backend } from "./backend.ts";
-import { Contents } from "./contents.ts";
+import { Contents, type OthersListener } from "./contents.ts";
 import { describeLoss } from "./database/damage.ts";
 import { DiskProgress, hungAfterMs } from "./disk-progress.ts";
 import { failureOf } from "./failure.ts";
 import type { LevelStoreOptions } from "./options.ts";
+import type { Predecessor } from "./sharing/succession.ts";
 import type { Reserve } from "./storage.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
 
@@ -27,6 +28,7 @@ export interface ContentsKeeperDeps {
   readonly options: Required<LevelStoreOptions>;
   /** Returns the current limits. */
   readonly limits: () => StoreLimits;
+  readonly others: OthersListener;
   /** Aborted when the store closes: then nothing is reopened. */
   readonly closed: AbortSignal;
 }
@@ -59,6 +61,7 @@ export class ContentsKeeper {
   /** Undefined while the directory is not open: before `open`, after `close`, and for a moment while it is reopened. */
   #contents: Contents | undefined;
   #outage: Outage | undefined;
+  #predecessor: Predecessor | undefined;
 
   constructor(deps: ContentsKeeperDeps) {
     const { backend, logger } = deps;
@@ -143,6 +146,8 @@ export class ContentsKeeper {
   async close(): Promise<void> {
     await this.#outage?.recovery;
     const contents = this.#contents;
+    if (this.#outage === undefined && contents?.peers !== undefined)
+      await this.withReserve(() => contents.handOver());
     this.#contents = undefined;
     this.#outage = undefined;
     await contents?.close();
@@ -174,6 +179,11 @@ export class ContentsKeeper {
         reserve: this.reserve,
         progress: this.progress,
         acknowledged: this.#outage?.acknowledged,
+        predecessor: this.#predecessor,
+        others: this.#deps.others,
+        onUpkeepRetry: (error) => {
+          logger?.warn({ directory, error }, "the upkeep of the shared store has failed; it is repeated");
+        },
         onUpgrade: () => {
           logger?.info({ directory }, "the directory now has format 3; its chunks are converted to segments");
         },
@@ -244,12 +254,12 @@ export class ContentsKeeper {
     const directory = this.backend.location;
     try {
       // LevelDB cannot be opened on a full disk. Without room, it is better to keep the old instance open for reads.
-      await this.backend.assertCanOpen();
       const former = this.#contents;
+      if (!former?.isOutdated) await this.backend.assertCanOpen();
       if (former !== undefined) {
         const { failure, durableSequence } = former.journal;
         if (this.#outage !== undefined && failure !== undefined) this.#outage.acknowledged = durableSequence;
-        await former.close();
+        this.#predecessor = await former.close();
         this.#contents = undefined;
         await former.database.close();
       }

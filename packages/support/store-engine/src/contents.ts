@@ -1,5 +1,5 @@
 import type { SequentialMap } from "@mon/base/internal";
-import { type Partition, StoreError } from "@mon/store";
+import { type Fragment, type Partition, StoreError } from "@mon/store";
 import type { Catalogue, Expiry, PackResult, Piece, PieceName } from "@mon/store/internal";
 import { BatchLog } from "./database/batch-log.ts";
 import type { Database } from "./database/database.ts";
@@ -22,7 +22,7 @@ import { HighWaterFile } from "./journal/high-water.ts";
 import { Journal } from "./journal/journal.ts";
 import { journalVersion } from "./journal/journal-file.ts";
 import type { Journals } from "./journal/journals.ts";
-import { Merger } from "./merge/merger.ts";
+import { Merger, unshared } from "./merge/merger.ts";
 import type { LevelStoreOptions } from "./options.ts";
 import { importChunks } from "./partitions/chunk-import.ts";
 import { PartitionCache } from "./partitions/partition-cache.ts";
@@ -39,6 +39,10 @@ import { Resumption } from "./retirement/resumption.ts";
 import type { RetiredReadDeps } from "./retirement/retired-reads.ts";
 import { policyOf, Retirer } from "./retirement/retirer.ts";
 import { damagedSegmentName, hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
+import { Peers } from "./sharing/peers.ts";
+import { openLog, Session } from "./sharing/session.ts";
+import type { LogCursor } from "./sharing/shared-storage.ts";
+import type { Predecessor } from "./sharing/succession.ts";
 import type { Reserve, Storage } from "./storage.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
 import { Burst } from "./write/burst.ts";
@@ -67,6 +71,19 @@ export interface ContentsDeps extends Storage {
   readonly onMergeRetry: (error: unknown) => void;
   /** When reopening after a journal failure: the sequence of the last record that was acknowledged. */
   readonly acknowledged: number | undefined;
+  /** When reopening a shared store: the result of the last {@link Contents.close}. */
+  readonly predecessor: Predecessor | undefined;
+  readonly others: OthersListener;
+  /** Called when work for the other processes of a shared store has failed. */
+  readonly onUpkeepRetry: (error: unknown) => void;
+}
+
+/** Is told what the other processes of a shared store do. */
+export interface OthersListener {
+  /** They have written these samples. Without samples, anything may have changed. */
+  readonly onChange: (samples?: readonly Pick<Fragment, "timestampMs">[]) => void;
+  /** One may be deleting samples, until the promise resolves. */
+  readonly onDelete: (ended: Promise<void>) => void;
 }
 
 /** The maximum number of stored messages about unreadable data. */
@@ -99,6 +116,9 @@ export class Contents {
   readonly retired: RetiredReadDeps;
   readonly losses: KnownLosses;
   readonly trimmer: Trimmer;
+  /** Both are undefined unless the store is shared. */
+  readonly peers: Peers | undefined;
+  readonly #session: Session | undefined;
   readonly #burst: Burst;
   readonly #deps: ContentsDeps;
   readonly #recovered: Recovered;
@@ -115,7 +135,12 @@ export class Contents {
   /** The tail of the queue that runs maintenance tasks (flushes, trims, evictions and removals) one at a time. */
   #maintenance: Promise<unknown> = Promise.resolve();
 
-  private constructor(deps: ContentsDeps, recovered: Recovered, buffers: BufferPool) {
+  private constructor(
+    deps: ContentsDeps,
+    recovered: Recovered,
+    buffers: BufferPool,
+    cursor: LogCursor | undefined,
+  ) {
     const { database, journals: files, now, options, wait } = deps;
     const highWater = new HighWaterFile(files.marks, recovered.highWater);
     this.#deps = deps;
@@ -136,9 +161,29 @@ export class Contents {
       this.#end.abort(failure);
       deps.onFailure(failure);
     };
+    const storage = deps.shared;
+    const session =
+      storage &&
+      new Session(
+        {
+          ...deps,
+          storage,
+          onFailure,
+          signal: this.#end.signal,
+          state: () => this.peers!.state(),
+          onRoster: (roster) => this.peers!.noteRoster(roster),
+          catchUp: () => this.peers!.follower.catchUp(),
+        },
+        cursor!,
+      );
+    this.#session = session;
+    const sharing = session ?? unshared;
     const logDeps = {
       ...options,
-      database,
+      database:
+        session === undefined
+          ? database
+          : { write: session.log.write.bind(session.log), clear: database.clear.bind(database) },
       location: deps.location,
       highWater,
       now,
@@ -181,11 +226,12 @@ export class Contents {
       reserveBytes: () => 2 * options.generationBytes + (deps.reserve?.floorBytes ?? 0),
       memoryBytesMax: options.hostBytesMax,
       unindexedShapesMax: options.unindexedShapesMax,
+      sharing,
     });
     this.retired = {
       catalogue: this.catalogue,
       segments: this.segments,
-      stored: this.stored,
+      stored: session === undefined ? this.stored : session.archiveOf(this.stored),
       trimmedMs: () => this.trimmer.trimmedMs,
       noteUnreadable: (reason) => this.noteUnreadable(reason),
     };
@@ -207,7 +253,9 @@ export class Contents {
       now,
       wait,
       exclusively: <T>(task: () => Promise<T>): Promise<T> => this.#exclusively(task),
+      locked: <T>(task: () => Promise<T>): Promise<T> => sharing.locked(task),
     };
+    const flush = (): Promise<void> => this.#flushGenerations(() => true);
     const resumption: Resumption = new Resumption(shared);
     this.retirer = new Retirer(
       {
@@ -215,7 +263,7 @@ export class Contents {
         policy: policyOf(options),
         mayRetire: (hostId) => this.#mayRetire(hostId),
         onRetirement: () => resumption.noteRetirement(),
-        flush: () => this.#flushGenerations(() => true),
+        flush,
       },
       recovered.retirableHostIds,
     );
@@ -225,6 +273,7 @@ export class Contents {
       retirer: this.retirer,
       beforeFlush: (generation) => this.deleter.beforeFlush(generation),
       flushedSequence: recovered.flushedSequence,
+      flushShared: session && ((...flushed) => this.peers!.flush(...flushed)),
       onRetry: deps.onFlushRetry,
       retryDelayMsMin: options.reopenDelayMsMin,
       retryDelayMsMax: options.reopenDelayMsMax,
@@ -246,26 +295,52 @@ export class Contents {
         segments: this.segments,
         flusher: this.#flusher,
         reads: () => new Reads(this, options.maxSliceSamples),
-        flush: () => this.#flushGenerations(() => true),
+        afterFlush: (task) => this.#afterFlush(task),
+        isShared: session !== undefined,
         signal: this.#end.signal,
       },
       recovered.deletes,
     );
     const flushedSequence = (): number => this.#flusher.flushedSequence;
-    this.losses = new KnownLosses({ ...shared, flushedSequence }, [
-      ...recovered.onRecord,
-      ...recovered.found,
-    ]);
+    this.losses = new KnownLosses(
+      { ...shared, flushedSequence, unrecorded: () => this.peers?.follower.losses ?? [] },
+      [...recovered.onRecord, ...recovered.found],
+    );
     this.trimmer = new Trimmer(
       {
         ...shared,
         writer: this.writer,
         losses: this.losses,
         expiry: deps.expiry,
-        flush: () => this.#flushGenerations(() => true),
+        flush: () => this.#afterFlush(),
       },
       recovered.trimmedMs,
     );
+    this.peers =
+      session &&
+      new Peers(
+        {
+          ...shared,
+          ...deps.others,
+          storage: storage!,
+          session,
+          storeId: this.storeId,
+          predecessor: deps.predecessor,
+          stored: this.stored,
+          segments: this.segments,
+          losses: this.losses,
+          writer: this.writer,
+          writeTimes: this.writeTimes,
+          deleter: this.deleter,
+          trimmer: this.trimmer,
+          retirer: this.retirer,
+          resumption,
+          flush,
+          onRetry: deps.onUpkeepRetry,
+          onFailure,
+        },
+        recovered.sharedJournals,
+      );
   }
 
   /** Retired series are found through the indexes of segments, and chunks have none. */
@@ -289,11 +364,12 @@ export class Contents {
 
   /** @param entries - the entry count of the previous generation, as an estimate of the capacity */
   #newGeneration(firstSequence: number, entries?: number): Generation {
+    const ordinal = ++this.#lastOrdinal;
     const origin = {
       version: journalVersion,
-      ordinal: ++this.#lastOrdinal,
+      ordinal,
       firstSequence,
-      file: this.#files.acquire(),
+      file: this.#session?.acquire(ordinal) ?? this.#files.acquire(),
       begunMs: this.#deps.now(),
     };
     return new Generation(origin, entries === undefined ? undefined : Math.ceil(1.25 * entries));
@@ -305,7 +381,10 @@ export class Contents {
     // The pool keeps enough buffers for about two generations.
     const buffers = new BufferPool(Math.ceil((2 * options.generationBytes) / bufferBytes) + 2);
     try {
+      // Others change the records of a shared store while they are read. The log then supplies those changes.
+      const cursor = deps.shared && (await openLog(deps.shared, deps.now()));
       const recovered = await recover({
+        isShared: cursor !== undefined,
         database,
         files,
         blobs,
@@ -317,7 +396,9 @@ export class Contents {
         cacheBytes: options.cacheBytes,
         acknowledged,
       });
-      return new Contents(deps, recovered, buffers);
+      const contents = new Contents(deps, recovered, buffers, cursor);
+      await contents.peers?.load();
+      return contents;
     } catch (error) {
       await files.close();
       throw error;
@@ -338,21 +419,27 @@ export class Contents {
     try {
       // A killed process may have written records without syncing them. New records must not depend on unsynced ones.
       for (const { file } of generations) await (await file).sync();
-      await this.batches.append((batch) => {
-        // Releases that know only format 2 refuse format 3, so it is recorded before the first segment is written.
-        if (isNew || isOutdated) batch.put(versionKey, encodeVersion({ ...version, format: formatVersion }));
-        const undated = this.segments.undated.splice(0);
-        for (const segment of wasDamaged ? this.segments.all : undated) putSegment(batch, segment);
-        for (const loss of found) putLoss(batch, loss);
-      });
+      await this.peers?.begin();
+      const recordFindings = (): Promise<void> =>
+        this.batches.append((batch) => {
+          // Releases that know only format 2 refuse format 3, so it is recorded before the first segment is written.
+          if (isNew || isOutdated)
+            batch.put(versionKey, encodeVersion({ ...version, format: formatVersion }));
+          const undated = this.segments.undated.splice(0);
+          for (const segment of wasDamaged ? this.segments.all : undated) putSegment(batch, segment);
+          for (const loss of found) putLoss(batch, loss);
+        });
+      // A shared store opens without its lock, which a process that has died may still have.
+      if (this.peers === undefined || wasDamaged) await this.#exclusively(recordFindings);
       if (isOutdated) this.#deps.onUpgrade();
       await this.journal.prove();
       if (wasDamaged) {
-        await this.#writeHosts(this.catalogue.hostIds());
+        await this.#exclusively(() => this.#writeHosts(this.catalogue.hostIds()));
         await tableLosses.markCompleted();
       }
       await this.merger.begin();
       await this.deleter.finish();
+      if (this.#session?.failure !== undefined) throw this.#session.failure;
     } catch (error) {
       const failure = failureOf(error, this.#deps.location);
       this.#deps.onFailure(failure);
@@ -363,7 +450,12 @@ export class Contents {
 
   #writeHosts(hostIds: Iterable<string>): Promise<void> {
     const { catalogue, journal } = this;
-    return writeHosts({ catalogue, hosts: this.#hosts, journal, batches: this.batches }, hostIds);
+    return writeHosts({ catalogue, hosts: this.#hosts, journal, batches: this.batches }, hostIds, true);
+  }
+
+  /** Whether the contents no longer agree with the shared store, and so cannot be read. */
+  get isOutdated(): boolean {
+    return this.#session?.failure !== undefined;
   }
 
   /** Why the last flush failed; undefined if it succeeded. */
@@ -381,6 +473,11 @@ export class Contents {
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
     assertHostId(hostId);
+    const describe = (): Promise<void> => this.#describe(hostId, metadata);
+    await (this.#session?.membership.lockedInTurn(describe) ?? describe());
+  }
+
+  async #describe(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
     await this.#cache.use(hostId, () =>
       this.batches.append((batch) => {
         const nowMs = this.#deps.now();
@@ -402,12 +499,14 @@ export class Contents {
     );
     if (this.#deps.reserve?.refusal !== undefined) await this.#shrinkJournal();
     else if (this.#burst.takeEnded(this.#deps.now())) await this.#shrink();
+    await this.peers?.adoptOrphans();
     const result = await this.merger.pack(closedBeforeMs);
     // A pack ends early, without an error, when the store closes.
     await this.#packRetired().catch((error: unknown) => {
       if (!this.#end.signal.aborted) throw error;
     });
     await this.#cache.evictIdle();
+    await this.peers?.sweep();
     for (const { file } of this.segments.all) file.evictIfIdle(this.#deps.now());
     this.partitionCache.dropPages();
     return result;
@@ -460,8 +559,7 @@ export class Contents {
 
   /** Flushes the head if it has samples of some partitions; see `LevelStore.flushPartitions`. */
   async flushPartitions(partitions: readonly Partition[]): Promise<void> {
-    if (partitions.some((partition) => isInHead(this.journal.head, partition)))
-      await this.#flushGenerations(() => true);
+    if (partitions.some((partition) => isInHead(this.journal.head, partition))) await this.#afterFlush();
   }
 
   /** Removes exactly what is named; see `LevelStore.removePieces`. */
@@ -477,7 +575,7 @@ export class Contents {
       release();
       return list.timestampsMs.length;
     };
-    if (inMemory() > 0) await this.#flushGenerations(() => true);
+    if (inMemory() > 0) await this.#afterFlush();
     const deps = { ...reading, database, batches: this.batches, now: this.#deps.now };
     const fromChunks = (): Promise<RemovalResult> =>
       this.#exclusively(() => removeFromChunks(deps, partition, names));
@@ -504,6 +602,11 @@ export class Contents {
     });
   }
 
+  /** Flushes the journals of all processes, and then runs a task. */
+  #afterFlush(task: () => Promise<void> = async () => {}): Promise<void> {
+    return this.peers?.afterFlushOfAll(task) ?? this.#flushGenerations(() => true).then(task);
+  }
+
   /** Flushes the closed generations, and then the active one if `wantsActive` selects it. */
   async #flushGenerations(wantsActive: (generation: Generation) => boolean): Promise<void> {
     const { head } = this.journal;
@@ -515,21 +618,41 @@ export class Contents {
   }
 
   #exclusively<T>(task: () => Promise<T>): Promise<T> {
-    const run = this.#maintenance.then(task);
+    const session = this.#session;
+    const covering = (): Promise<T> => {
+      session!.log.covered = this.peers!.follower.positions();
+      return task();
+    };
+    const run = this.#maintenance.then(session === undefined ? task : () => session.locked(covering));
     this.#maintenance = run.catch(() => {});
     return run;
+  }
+
+  /** Flushes the journal of a shared store, which each other process would otherwise have to keep in memory. It never rejects. */
+  async handOver(): Promise<void> {
+    if (this.peers === undefined) return;
+    try {
+      await this.#flushGenerations(() => true);
+      await this.peers.adoptOrphans();
+      await this.peers.sweep();
+    } catch {
+      // Another process adopts the journal.
+    }
   }
 
   /**
    * Refuses new work and waits for running work, ignoring its errors. The journal is not flushed, because replaying it at the
    * next open is faster. The caller closes the database.
+   *
+   * @returns for a shared store, what its next opening in this process has to know
    */
-  async close(): Promise<void> {
+  async close(): Promise<Predecessor | undefined> {
     this.#end.abort(new StoreError("STORE_NOT_OPEN", "the store is closing"));
     await this.#flusher.stop();
     await this.retirer.idle();
     await this.deleter.idle();
     await this.merger.idle();
+    await this.peers?.idle();
     await this.#maintenance;
     this.journal.end();
     this.batches.end();
@@ -538,5 +661,6 @@ export class Contents {
     await this.#highWater.close();
     await Promise.allSettled(this.journal.head.generations.map(({ file }) => file));
     await this.#files.close();
+    return await this.peers?.leave();
   }
 }

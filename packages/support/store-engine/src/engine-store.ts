@@ -150,6 +150,10 @@ export abstract class EngineStore extends BaseStore {
       expiry: deps.expiry ?? (() => undefined),
       limits: () => this.#limits,
       closed: this.#closed.signal,
+      others: {
+        onChange: (samples) => (samples === undefined ? this.changes.noteAll() : this.changes.note(samples)),
+        onDelete: (ended) => void this.#guard.whileDeleting({ selectors: [[]], range: allTime }, () => ended),
+      },
     });
     this.#guard = new ConflictGuard({ select: (selector) => this.select(selector), now });
     this.#diskUsage = diskUsageMeter(this.#keeper);
@@ -218,6 +222,15 @@ export abstract class EngineStore extends BaseStore {
   }
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
+    const peers = this.#keeper.contents?.peers;
+    if (peers !== undefined && fragments.some(({ conflictCheck }) => conflictCheck !== undefined)) {
+      // Another process may have stored a value. Most writes are worth more than that check, if it cannot be made.
+      const failure = await peers.catchUp().catch((error: unknown) => this.#readFailure(error));
+      if (failure instanceof Error && fragments.some(({ conflictCheck }) => conflictCheck === "always")) {
+        this.#assertOpen();
+        return fragments.map(() => this.#retry(failure.message));
+      }
+    }
     return this.#guard.write(fragments, (some, screen) => this.#write(some, true, screen));
   }
 
@@ -255,13 +268,18 @@ export abstract class EngineStore extends BaseStore {
     return this.#changes;
   }
 
+  override async askChanges(): Promise<ChangeLog> {
+    if (this.#keeper.contents?.peers !== undefined) await this.#current();
+    return this.changes;
+  }
+
   #retry(reason: string): WriteFate {
     const retryDelayMs = this.#keeper.outage?.retryDelayMs ?? this.#options.reopenDelayMsMin;
     return { status: "retry", reason, retryDelayMs };
   }
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
-    const reads = this.#reads();
+    const reads = await this.#reads();
     try {
       yield* reads.series(selector);
     } catch (error) {
@@ -271,7 +289,7 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
-    const reads = this.#reads();
+    const reads = await this.#reads();
     try {
       return await reads.targets(selector);
     } catch (error) {
@@ -284,7 +302,7 @@ export abstract class EngineStore extends BaseStore {
     label: string,
     selector: SeriesSelector,
   ): Promise<readonly string[] | undefined> {
-    const reads = this.#reads();
+    const reads = await this.#reads();
     try {
       return await reads.labelValues(label, selector);
     } catch (error) {
@@ -294,7 +312,7 @@ export abstract class EngineStore extends BaseStore {
   }
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    const reads = this.#reads();
+    const reads = await this.#reads();
     request.signal?.throwIfAborted();
     if (!isHostId(request.hostId)) return;
     try {
@@ -311,7 +329,7 @@ export abstract class EngineStore extends BaseStore {
 
   /** The samples of all series that match, host by host. */
   override async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
-    const reads = this.#reads();
+    const reads = await this.#reads();
     try {
       for await (const hosts of reads.select(selector)) {
         for (let i = 0; i < hosts.length; i++) {
@@ -328,7 +346,7 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
-    return await this.#reads().snapshot(request);
+    return await (await this.#reads()).snapshot(request);
   }
 
   /**
@@ -337,7 +355,7 @@ export abstract class EngineStore extends BaseStore {
    * segments are then rewritten in the background.
    */
   async checksums(request: ChecksumRequest): Promise<BigUint64Array> {
-    const reads = this.#reads();
+    const reads = await this.#reads();
     try {
       return await reads.checksums(request);
     } catch (error) {
@@ -347,7 +365,7 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
-    const reads = this.#reads();
+    const reads = await this.#reads();
     try {
       yield* reads.usage(selector);
     } catch (error) {
@@ -375,7 +393,8 @@ export abstract class EngineStore extends BaseStore {
     sinceMs?: number,
     control?: LatestControl,
   ): Promise<readonly HostLatest[]> {
-    const { catalogue, stored, retired } = this.#readable();
+    const { catalogue, retired } = await this.#current();
+    const { stored } = retired;
     const { evicted } = catalogue;
     const names = literalsOf(matchers?.onSeries.filter(({ label }) => label === "__name__") ?? []);
     // Rules select the metrics of several kinds of senders. For most of them, no evicted host needs to be read.
@@ -389,12 +408,12 @@ export abstract class EngineStore extends BaseStore {
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
-    const { catalogue, stored } = this.#readable();
+    const { catalogue, stored } = await this.#current();
     return listMatchingHosts(catalogue, request, stored);
   }
 
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
-    const reads = this.#reads();
+    const reads = await this.#reads();
     try {
       return await reads.metrics(selector);
     } catch (error) {
@@ -404,7 +423,7 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async labelCounts(signal?: AbortSignal, memory?: MemoryAccount): Promise<LabelCounts> {
-    const reads = this.#reads();
+    const reads = await this.#reads();
     try {
       return await reads.labelCounts(signal, memory);
     } catch (error) {
@@ -489,8 +508,8 @@ export abstract class EngineStore extends BaseStore {
 
   /** In the order of `comparePartitions`; when one is given, only those after it. */
   async *partitions(after?: Partition): AsyncGenerator<Partition> {
-    const { database, journal, segments } = this.#readable();
-    const generations = [...journal.head.generations];
+    const { database, journal, segments } = await this.#current();
+    const generations = [...journal.head.all];
     // Without a snapshot, a partition could be converted after the segments were pinned and before its chunks are listed.
     await using snapshot = database.snapshot();
     using pinned = segments.pin();
@@ -525,7 +544,7 @@ export abstract class EngineStore extends BaseStore {
     partition: Partition,
     parts: (deps: ExportDeps, partition: Partition) => AsyncGenerator<Part>,
   ): AsyncGenerator<Part> {
-    const { database, journal, merger, segments, partitionCache } = this.#readable();
+    const { database, journal, merger, segments, partitionCache } = await this.#current();
     if (!isHostId(partition.hostId)) return;
     let damage: string | undefined;
     const deps = {
@@ -553,7 +572,7 @@ export abstract class EngineStore extends BaseStore {
     partition: Partition,
     breathe: () => Promise<void> = nextTurn,
   ): Promise<string | undefined> {
-    const { database, journal, merger, segments, partitionCache } = this.#readable();
+    const { database, journal, merger, segments, partitionCache } = await this.#current();
     if (!isHostId(partition.hostId)) return undefined;
     return await storedChecksum(
       { database, head: journal.head, chunkFilter: merger.chunkFilter, segments, partitionCache },
@@ -583,11 +602,12 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async lossRecords(): Promise<readonly Loss[]> {
-    return await listLosses(this.#readable(), this.#deps.now());
+    return await listLosses(await this.#current(), this.#deps.now());
   }
 
   /** A damaged segment is replaced by one with its readable samples. */
   override async endLoss(id: string): Promise<void> {
+    await this.#current();
     const part = partWithLoss(this.#writable(), id);
     try {
       await part?.salvage();
@@ -720,7 +740,7 @@ export abstract class EngineStore extends BaseStore {
     onProgress,
     signal,
   }: VerifyOptions): Promise<VerifyResult> {
-    const contents = this.#readable();
+    const contents = await this.#current();
     const wait = this.#deps.wait ?? waitWithTimer;
     const ended = AbortSignal.any([this.#closed.signal, ...(signal === undefined ? [] : [signal])]);
     let verifiedBytes = 0;
@@ -755,8 +775,19 @@ export abstract class EngineStore extends BaseStore {
     return this.#keeper.readable();
   }
 
-  #reads(): Reads {
-    return new Reads(this.#readable(), this.#options.maxSliceSamples);
+  /** Returns the contents with all that any process has acknowledged before the call (P5). */
+  async #current(): Promise<Contents> {
+    const contents = this.#readable();
+    try {
+      await contents.peers?.catchUp();
+    } catch (error) {
+      throw this.#readFailure(error);
+    }
+    return contents;
+  }
+
+  async #reads(): Promise<Reads> {
+    return new Reads(await this.#current(), this.#options.maxSliceSamples);
   }
 
   #writable(): Contents {
@@ -770,7 +801,8 @@ export abstract class EngineStore extends BaseStore {
   #freeSpace<T>(work: (contents: Contents) => Promise<T>): Promise<T> {
     return this.#keeper.withReserve(() => {
       this.#assertOpen();
-      return work(this.#keeper.writable());
+      const contents = this.#keeper.writable();
+      return contents.peers?.catchUp().then(() => work(contents)) ?? work(contents);
     });
   }
 }

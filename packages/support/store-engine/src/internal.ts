@@ -81,6 +81,18 @@ export { partOf, seriesOf, shapeOf } from "./segments/series-parts.ts";
 export { ShapeKeys } from "./segments/shape-keys.ts";
 export { ShapeNumbers } from "./segments/shape-numbers.ts";
 export { TargetTable } from "./segments/target-table.ts";
+export type {
+  Commit,
+  Heartbeat,
+  JournalTail,
+  LogAppend,
+  LogBreak,
+  LogCursor,
+  LogEntry,
+  SharedStorage,
+  SharingTimes,
+  StoredRoster,
+} from "./sharing/shared-storage.ts";
 export { SnapshotReader } from "./snapshot/snapshot-reader.ts";
 export type { SnapshotData } from "./snapshot/take-snapshot.ts";
 export type { LevelStoreStats } from "./stats.ts";

@@ -1,27 +1,20 @@
 import { SequentialMap } from "@mon/base/internal";
 import { StoreError } from "@mon/store";
-import {
-  allTime,
-  beginsWithInstance,
-  Catalogue,
-  hasInstance,
-  RetiredSeries,
-  type StoreLimits,
-  slotsOf,
-} from "@mon/store/internal";
+import { allTime, Catalogue, RetiredSeries, type StoreLimits } from "@mon/store/internal";
 import type { Blobs } from "./blobs/blobs.ts";
 import { allChunks } from "./chunks/chunk-key.ts";
 import { scanChunks } from "./chunks/stored-chunk.ts";
 import type { BatchPosition } from "./database/batch-log.ts";
 import type { Loss } from "./database/damage.ts";
 import type { Database } from "./database/database.ts";
-import { endOfSpace, hostOfKey, singleKey, space } from "./database/key.ts";
+import { endOfSpace, hostOfKey, maxInstantMs, singleKey, space } from "./database/key.ts";
 import { type Position, positionKey, positionOf, startPosition } from "./database/position.ts";
 import { jsonOfPayload, unseal } from "./database/record.ts";
 import { decodeVersion, newVersion, type Version, versionKey } from "./database/version.ts";
 import type { DeleteRecord } from "./deletes/delete-record.ts";
 import type { Generation } from "./head/generation.ts";
-import { hostIdsIn, recoverGeneration } from "./head/recovered-generation.ts";
+import { hostIdsIn, observeWritten, recoverGeneration } from "./head/recovered-generation.ts";
+import { completeFromSegment } from "./hosts/host-completion.ts";
 import { noteLastValues, outlineOf } from "./hosts/host-record.ts";
 import { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { BufferPool } from "./journal/buffer-pool.ts";
@@ -31,11 +24,11 @@ import { type JournalScan, scanJournal } from "./journal/journal-scan.ts";
 import type { Journals } from "./journal/journals.ts";
 import { noInstants, widen } from "./journal/sequence-record.ts";
 import { scanSequences } from "./journal/sequence-scan.ts";
-import { HostSegments } from "./query/host-segments.ts";
 import { isWorthRetiring, type RetirementPolicy } from "./retirement/retirer.ts";
 import type { TrimRecord } from "./retirement/trim-record.ts";
-import { rangeOfWindow } from "./segments/format.ts";
 import { SegmentList } from "./segments/segment-list.ts";
+import { sharedLoss } from "./sharing/journal-mark.ts";
+import { type JournalRecord, namedRecords } from "./sharing/shared-records.ts";
 import { hostOf, type WriterHost } from "./write/writer-host.ts";
 
 /** The state that recovery has read from a directory. */
@@ -56,6 +49,8 @@ export interface Recovered {
   /** The wall-clock time of the last record in those generations; 0 if there is none. */
   readonly lastWriteMs: number;
   readonly segments: SegmentList;
+  /** The unflushed journals of a shared store, by name. */
+  readonly sharedJournals: ReadonlyMap<string, JournalRecord>;
   readonly deletes: DeleteRecord;
   /** The cutoff of the last trim. */
   readonly trimmedMs: number;
@@ -80,6 +75,7 @@ export interface RecoveryDeps {
   readonly limits: StoreLimits;
   readonly retirement: RetirementPolicy;
   readonly cacheBytes: number;
+  readonly isShared: boolean;
   /** When reopening after a journal failure: the sequence of the last record that was acknowledged. */
   readonly acknowledged: number | undefined;
 }
@@ -119,7 +115,7 @@ class Recovery {
   }
 
   async run(): Promise<Recovered> {
-    const { nowMs, files, acknowledged } = this.#deps;
+    const { nowMs, files, acknowledged, isShared } = this.#deps;
     const { version, isNew } = await this.#version();
     const position = await this.#position();
     const lostBatches = await this.#losses(space.damage);
@@ -137,7 +133,23 @@ class Recovery {
       highWater: highWater.journal,
       acknowledged,
     });
-    const segments = await SegmentList.load(this.#deps, this.#deps.cacheBytes, nowMs, this.#noteUnreadable);
+    // A shared store has its version from the start, and cannot tell unlisted blobs from replaced ones.
+    let areListsDamaged = isShared && isNew;
+    const onListDamage = (reason: string): void => {
+      areListsDamaged = isShared;
+      this.#noteUnreadable(reason);
+    };
+    const sharedJournals = isShared
+      ? await namedRecords<JournalRecord>(this.#database, space.journal, onListDamage)
+      : new Map();
+    const segments = await SegmentList.load(this.#deps, this.#deps.cacheBytes, nowMs, onListDamage);
+    const listLoss = sharedLoss(
+      "records of the manifest are lost",
+      { minMs: -maxInstantMs, maxMs: Math.ceil(nowMs) },
+      nowMs,
+    );
+    const isListLossNew =
+      areListsDamaged && !lostRecords.some((loss) => loss.firstSequence === listLoss.firstSequence);
     let deletes: DeleteRecord = {};
     for await (const [, payload] of this.#records(space.deletes, "deletes")) deletes = jsonOfPayload(payload);
     let trimmedMs = allTime.startMs;
@@ -168,6 +180,7 @@ class Recovery {
       canContinue: journal.files.at(-1)?.file.canContinue ?? false,
       lastWriteMs: journal.lastWriteMs,
       segments,
+      sharedJournals,
       deletes,
       trimmedMs,
       retirableHostIds: this.#retirableHostIds,
@@ -176,6 +189,7 @@ class Recovery {
       onRecord: [...lostBatches, ...lostRecords],
       found: [
         ...sequences.found,
+        ...(isListLossNew ? [listLoss] : []),
         ...journal.found.map((loss) => ({
           ...loss,
           startMs: Math.min(loss.startMs, this.#undefinedMs.minMs),
@@ -298,50 +312,27 @@ class Recovery {
   }
 
   async #completeFromSegments({ all }: SegmentList): Promise<void> {
-    for (const segment of all) {
-      const range = rangeOfWindow(segment.info);
-      for (const hostId of (await segment.readableDirectory())?.hosts.keys() ?? []) {
-        const stored = await HostSegments.find([segment], hostId, range);
-        for await (const column of stored.columns(range)) {
-          const host = this.#catalogue.ensureHost(hostId);
-          const writerHost = hostOf(this.#hosts, hostId);
-          writerHost.change(this.#deps.nowMs);
-          const { retired } = host;
-          retired?.invalidateCount();
-          const isRetired =
-            retired !== undefined && hasInstance(column.series) && !host.series.has(column.series);
-          if (isRetired && column.timestampsMs.at(-1)! <= retired.untilMs) continue;
-          if (this.#catalogue.addSeries(host, column.series)) writerHost.addUnrecorded([column.series]);
-          noteLastValues(this.#catalogue, host, column);
-        }
-      }
-    }
+    const deps = { catalogue: this.#catalogue, hosts: this.#hosts };
+    for (const segment of all)
+      for (const hostId of (await segment.readableDirectory())?.hosts.keys() ?? [])
+        await completeFromSegment(deps, segment, hostId, this.#deps.nowMs);
   }
 
   #replay({ files }: JournalScan): Generation[] {
     return files.map((file) =>
-      recoverGeneration(
-        file,
-        this.#deps.buffers,
-        (hostId) => hostOf(this.#hosts, hostId),
-        (host, fragment) => {
-          const { hostId, timestampMs } = fragment;
+      recoverGeneration(file, this.#deps.buffers, {
+        hostOf: (hostId) => hostOf(this.#hosts, hostId),
+        observe: (host, fragment) => {
           host.change(this.#deps.nowMs);
-          const retired = this.#catalogue.retired.get(hostId);
+          const retired = this.#catalogue.retired.get(fragment.hostId);
           // An interrupted flush may have put these samples into a segment, where a new series would pass for a retired one.
-          if (retired !== undefined && timestampMs <= retired.untilMs) retired.invalidateCount();
-          try {
-            if (slotsOf(fragment) !== undefined || beginsWithInstance(fragment.bytes))
-              return this.#catalogue.admitBySeries(fragment, false).found;
-            host.addUnrecorded(this.#catalogue.observe(fragment).newSeries);
-          } catch (error) {
-            // The fragment was validated before it was written, so an error means damage.
-            this.#noteUnreadable(error instanceof Error ? error.message : String(error));
-          }
-          return undefined;
+          if (retired !== undefined && fragment.timestampMs <= retired.untilMs) retired.invalidateCount();
+          return observeWritten(this.#catalogue, fragment, this.#noteUnreadable, (series) =>
+            host.addUnrecorded(series),
+          );
         },
-        (timestampMs) => widen(this.#undefinedMs, { minMs: timestampMs, maxMs: timestampMs }),
-      ),
+        onLost: (timestampMs) => widen(this.#undefinedMs, { minMs: timestampMs, maxMs: timestampMs }),
+      }),
     );
   }
 }

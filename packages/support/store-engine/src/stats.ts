@@ -30,6 +30,7 @@ const diskWaitMs = 2_000;
 export function diskUsageMeter(keeper: ContentsKeeper): () => Promise<DiskUsage | undefined> {
   return latestWithin(diskWaitMs, async () => {
     await keeper.reserve?.check();
+    await keeper.contents?.peers?.catchUp().catch(() => {});
     const { contents, backend } = keeper;
     // The statistics must also be available while the directory is being reopened.
     const chunkBytes = contents?.merger.hasChunks

@@ -1,12 +1,15 @@
 import type { Blobs } from "./blobs/blobs.ts";
 import type { Database } from "./database/database.ts";
 import type { Journals } from "./journal/journals.ts";
+import type { SharedStorage } from "./sharing/shared-storage.ts";
 
 /** The data of a store while it is open. The journals are closed first, and the database last. */
 export interface Storage {
   readonly journals: Journals;
   readonly blobs: Blobs;
   readonly database: Database;
+  /** Is given if other processes may have the store open too. Its journals and records are then written through it. */
+  readonly shared?: SharedStorage;
 }
 
 /** Keeps the space that a store needs to open, and to delete or expire data. */

@@ -17,7 +17,7 @@ export interface BatchPosition {
 }
 
 export interface BatchLogDeps {
-  readonly database: Database;
+  readonly database: Pick<Database, "write" | "clear">;
   readonly location: string;
   readonly highWater: HighWaterFile;
   readonly now: () => number;

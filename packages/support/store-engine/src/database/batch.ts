@@ -29,8 +29,8 @@ export class Batch {
   }
 
   /** Writes a record that has its checksum already. Neither key nor value may change until the batch is committed. */
-  putSealed(key: Uint8Array, value: Uint8Array): void {
-    this.#operations.push({ type: "put", key, value });
+  putSealed(key: Uint8Array, value: Uint8Array, isImplied = false): void {
+    this.#operations.push({ type: "put", key, value, isImplied });
     this.bytes += key.length + value.length;
   }
 

@@ -16,7 +16,13 @@ export interface Snapshot extends AsyncDisposable {
 
 /** A change of one key. */
 export type Operation =
-  | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
+  | {
+      readonly type: "put";
+      readonly key: Uint8Array;
+      readonly value: Uint8Array;
+      /** Set if the change follows from the journals, so that the other processes of a shared store know it already. */
+      readonly isImplied?: boolean;
+    }
   | { readonly type: "del"; readonly key: Uint8Array };
 
 export interface ScanOptions {

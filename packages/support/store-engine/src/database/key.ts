@@ -1,4 +1,4 @@
-/** The key spaces: the first byte of a key gives the kind of record. docs/formats/leveldb.md lists all keys. */
+/** The key spaces: the first byte of a key gives the kind of record. docs/formats/leveldb.md lists the keys; only a shared store has `w` and `z`. */
 export const space = {
   catalogue: 0x63, // c
   damage: 0x64, // d
@@ -14,7 +14,9 @@ export const space = {
   sequence: 0x73, // s
   removal: 0x74, // t
   version: 0x76, // v
+  journal: 0x77, // w
   deletes: 0x78, // x
+  replaced: 0x7a, // z
 } as const;
 
 /** The timestamps that a JavaScript `Date` can hold, in milliseconds to either side of the epoch. */

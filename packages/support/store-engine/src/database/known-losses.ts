@@ -10,6 +10,8 @@ export interface KnownLossesDeps {
   readonly batches: BatchLog;
   /** Returns the sequence up to which the journal is flushed. */
   readonly flushedSequence: () => number;
+  /** Returns the losses that are known, and may have no record yet. */
+  readonly unrecorded: () => readonly Loss[];
   /** Runs a task exclusively with all other maintenance tasks. */
   readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
 }
@@ -27,7 +29,19 @@ export class KnownLosses {
 
   /** The losses that have not ended. */
   get open(): readonly Loss[] {
-    return [...this.#losses.filter(({ isEnded }) => !isEnded), ...this.#deps.database.tableLosses.all];
+    const { database, unrecorded } = this.#deps;
+    const recorded = this.#losses.filter(({ isEnded }) => !isEnded);
+    return [...recorded, ...unrecorded().filter((loss) => !this.has(loss)), ...database.tableLosses.all];
+  }
+
+  /** Whether a loss has a record. */
+  has({ of, firstSequence }: Loss): boolean {
+    return this.#losses.some((other) => other.of === of && other.firstSequence === firstSequence);
+  }
+
+  /** Takes over the record of a loss in a shared store, or its removal. */
+  follow(firstSequence: number, loss: Loss | undefined): void {
+    this.#losses = this.#losses.filter((other) => other.firstSequence !== firstSequence).concat(loss ?? []);
   }
 
   /** Durably removes one of {@link open}. */
@@ -37,7 +51,9 @@ export class KnownLosses {
       if (loss.of === "table") return await database.tableLosses.remove(loss);
       const ended = { ...loss, isEnded: true };
       await batches.append((batch) => putLoss(batch, ended));
-      this.#losses = this.#losses.map((other) => (other === loss ? ended : other));
+      const isSame = (other: Loss): boolean =>
+        other.of === loss.of && other.firstSequence === loss.firstSequence;
+      this.#losses = [...this.#losses.filter((other) => !isSame(other)), ended];
     });
   }
 
@@ -62,6 +78,6 @@ export function putLoss(batch: Batch, loss: Loss): void {
   batch.put(lossKey(loss), jsonPayload(loss));
 }
 
-function lossKey({ of, firstSequence }: Loss): Uint8Array {
+export function lossKey({ of, firstSequence }: Loss): Uint8Array {
   return numberKey(of === "journal" ? space.journalDamage : space.damage, firstSequence);
 }

@@ -16,6 +16,8 @@ export interface BegunDelete {
 export interface DeleteRecord {
   /** The mark of the last complete delete that had one. */
   readonly mark?: DeleteMark | undefined;
+  /** In a shared store, when the last tombstones were written. It increases with each delete. */
+  readonly deletedMs?: number | undefined;
   /** A delete with a mark whose tombstones are not written yet. */
   readonly begun?: BegunDelete;
   /** A delete whose tombstones are written, and whose series and last values may still be in the catalogue. */

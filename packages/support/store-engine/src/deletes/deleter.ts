@@ -16,8 +16,12 @@ export interface DeleterDeps extends CatalogueUpdateDeps, RecountDeps {
   readonly merger: Merger;
   readonly segments: SegmentList;
   readonly flusher: Pick<Flusher, "flushClosed">;
-  /** Flushes the whole journal. */
-  readonly flush: () => Promise<void>;
+  /** Runs a task once all journals are flushed. */
+  readonly afterFlush: (task: () => Promise<void>) => Promise<void>;
+  /** Runs a task while no other process changes records. */
+  readonly locked: <T>(task: () => Promise<T>) => Promise<T>;
+  readonly isShared: boolean;
+  readonly now: () => number;
 }
 
 /** A count of retired series is repeated this often if they change meanwhile. After that it is left to `pack`. */
@@ -33,6 +37,8 @@ const recountsMax = 3;
  *
  * Writes continue meanwhile. A delete with a mark must keep exactly those that follow it, so it first begins a new generation, and
  * records that as its point of commit. Only the older generations are flushed before step 2.
+ *
+ * In a shared store, step 1 covers the journals of all processes, and any process may do step 3.
  */
 export class Deleter {
   readonly #deps: DeleterDeps;
@@ -54,6 +60,15 @@ export class Deleter {
     return this.#record.mark;
   }
 
+  get deletedMs(): number {
+    return this.#record.deletedMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** Takes over the record that another process has written. */
+  follow(record: DeleteRecord): void {
+    this.#record = record;
+  }
+
   /** Whether the catalogue may have last values that are deleted, or are about to be. No series may retire then. */
   get isDeleting(): boolean {
     return this.#isRunning || (this.#record.begun ?? this.#record.unfinished) !== undefined;
@@ -66,14 +81,22 @@ export class Deleter {
       const startMs = Math.max(given.range.startMs, allTime.startMs);
       const deletion = { ...given, range: { startMs, endMs: Math.min(given.range.endMs, allTime.endMs) } };
       const tombstone = new Tombstone(deletion);
+      const { afterFlush, locked, isShared } = this.#deps;
       await this.#finish();
       if (mark !== undefined && mark.clusterId === this.mark?.clusterId && mark.epoch === this.mark.epoch)
         return;
       if (deletion.selectors.length === 0 || !(startMs <= deletion.range.endMs)) {
-        await this.#write({ mark: mark ?? this.mark });
-      } else if (mark === undefined) {
-        await this.#deps.flush();
-        await this.#hide(tombstone, deletion, mark);
+        await locked(() => this.#write({ ...this.#record, mark: mark ?? this.mark }));
+      } else if (mark === undefined || isShared) {
+        await afterFlush(async () => {
+          await locked(async () => {
+            // Another process may have begun a delete meanwhile.
+            await this.#finish();
+            await this.#hide(tombstone, deletion, mark);
+          });
+          if (mark !== undefined) onBegun?.();
+          await this.#finish();
+        });
       } else {
         await this.#begin(deletion, mark);
         onBegun?.();
@@ -134,7 +157,8 @@ export class Deleter {
     const { merger, segments, exclusively } = this.#deps;
     const withRetired = await this.#hostsWithRetired(deletion);
     const unfinished = { deletion, mark, ...(withRetired.length > 0 && { withRetired }) };
-    const record = { mark: this.mark, unfinished };
+    const deletedMs = this.#deps.isShared ? Math.max(this.#deps.now(), this.deletedMs + 1) : undefined;
+    const record = { mark: this.mark, deletedMs, unfinished };
     await merger.delete(tombstone.deletion.range, async () => {
       // Segments that are flushed from now on have only samples that were written after the delete began.
       const affected: Segment[] = [];
@@ -173,7 +197,10 @@ export class Deleter {
     const { deletion, withRetired = [] } = unfinished;
     const hostIds = await updateCatalogue(this.#deps, deletion, withRetired);
     for (let i = 0; i < recountsMax; i++) await recount(this.#deps, hostIds, new DeletionFilter(deletion));
-    await this.#write({ mark: unfinished.mark ?? this.mark });
+    await this.#deps.locked(async () => {
+      const { mark, deletedMs, unfinished: current } = this.#record;
+      if (current === unfinished) await this.#write({ mark: unfinished.mark ?? mark, deletedMs });
+    });
   }
 
   async #write(record: DeleteRecord, addMore?: (batch: Batch) => void): Promise<void> {

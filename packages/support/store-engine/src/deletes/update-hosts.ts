@@ -47,7 +47,8 @@ export async function updateHosts(
   return removed;
 }
 
-function* pagesOf(catalogue: Catalogue, hostIds: Iterable<string>): Generator<string[]> {
+/** Divides hosts into pages that can be changed in one turn of the event loop. */
+export function* pagesOf(catalogue: Catalogue, hostIds: Iterable<string>): Generator<string[]> {
   let page: string[] = [];
   let series = 0;
   for (const hostId of hostIds) {

@@ -11,7 +11,9 @@ export interface TrimmerDeps extends TrimDeps, Omit<RecountDeps, keyof TrimDeps>
   readonly losses: KnownLosses;
   readonly expiry: () => Expiry | undefined;
   readonly now: () => number;
-  /** Flushes the whole journal. */
+  /** Runs a task while no other process changes records. */
+  readonly locked: <T>(task: () => Promise<T>) => Promise<T>;
+  /** Flushes all journals. */
   readonly flush: () => Promise<void>;
 }
 
@@ -69,7 +71,10 @@ export class Trimmer {
   async #noteTrim(beforeMs: number): Promise<void> {
     // JSON has no infinite numbers.
     const trimmedMs = beforeMs > allTime.startMs ? Math.min(beforeMs, allTime.endMs) : allTime.startMs;
-    this.trimmedMs = trimmedMs;
-    await this.#deps.batches.append((batch) => putTrimRecord(batch, { trimmedMs }));
+    const { batches, locked } = this.#deps;
+    await locked(() => {
+      this.trimmedMs = trimmedMs;
+      return batches.append((batch) => putTrimRecord(batch, { trimmedMs }));
+    });
   }
 }

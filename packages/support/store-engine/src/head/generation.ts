@@ -2,6 +2,7 @@ import type { Layout } from "@mon/store/internal";
 import type { RecordBuffer } from "../journal/buffer-pool.ts";
 import type { JournalFile } from "../journal/journals.ts";
 import { definedBytesAt, definedSeriesAt } from "../journal/referenced-samples.ts";
+import { type InstantRange, noInstants, widen } from "../journal/sequence-record.ts";
 import { columnsAt } from "../journal/written-columns.ts";
 import {
   fragmentAt,
@@ -83,6 +84,9 @@ export class Generation {
   /** The earliest and the latest end among the blocks that it has samples of. */
   minBlockEndMs: number = Number.POSITIVE_INFINITY;
   maxBlockEndMs: number = Number.NEGATIVE_INFINITY;
+  /** The timestamps of its durable records, and those of the last commits as its last record gives them. */
+  readonly instants: InstantRange = noInstants();
+  recent: Readonly<InstantRange> | undefined;
   timestampsMs: Float64Array;
   /** The location of each entry's fragment, as {@link placeNumbers} consecutive numbers. */
   places: Uint32Array;
@@ -172,6 +176,13 @@ export class Generation {
     if (timestampMs < this.minMs) this.minMs = timestampMs;
     if (blockEndMs < this.minBlockEndMs) this.minBlockEndMs = blockEndMs;
     if (blockEndMs > this.maxBlockEndMs) this.maxBlockEndMs = blockEndMs;
+  }
+
+  /** Records that a record is durable. */
+  noteRecord(sequence: number, own: Readonly<InstantRange>, recent: Readonly<InstantRange>): void {
+    this.lastSequence = sequence;
+    widen(this.instants, own);
+    this.recent = recent;
   }
 
   markIndexed(host: GenerationHost): void {

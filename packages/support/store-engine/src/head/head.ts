@@ -19,6 +19,8 @@ export interface HeadFragments {
  * others are closed. When a generation is removed, its readers keep a consistent view until they release it.
  */
 export class Head {
+  /** The generations of the other processes of a shared store. */
+  readonly followed: Set<Generation> = new Set();
   readonly #generations: Generation[];
   readonly #catalogue: Catalogue | undefined;
 
@@ -31,8 +33,14 @@ export class Head {
     this.#catalogue = catalogue;
   }
 
+  /** The generations that this process has written. */
   get generations(): readonly Generation[] {
     return this.#generations;
+  }
+
+  /** The generations that reads see. */
+  get all(): readonly Generation[] {
+    return this.followed.size === 0 ? this.#generations : [...this.followed, ...this.#generations];
   }
 
   get active(): Generation {
@@ -45,12 +53,12 @@ export class Head {
   }
 
   get bytes(): number {
-    return this.#generations.reduce((sum, generation) => sum + generation.bytes, 0);
+    return this.all.reduce((sum, generation) => sum + generation.bytes, 0);
   }
 
   /** The earliest timestamp in the head. */
   get minMs(): number {
-    return Math.min(...this.#generations.map((generation) => generation.minMs));
+    return Math.min(...this.all.map((generation) => generation.minMs));
   }
 
   /** Closes the active generation and makes this one active. */
@@ -65,7 +73,7 @@ export class Head {
 
   /** Pins the generations that may have samples in a range, and returns what is durable in them now. */
   pin({ startMs, endMs }: TimeRange): PinnedParts<DurablePart> {
-    const generations = this.#generations.filter(
+    const generations = this.all.filter(
       ({ minMs, maxBlockEndMs }) => minMs <= endMs && maxBlockEndMs > startMs,
     );
     const unpin = generations.map((generation) => generation.pin());
@@ -79,7 +87,7 @@ export class Head {
 
   /** The durable fragments of a host within a range, both ends included. */
   fragmentsOf(hostId: string, startMs: number, endMs: number): HeadFragments {
-    const pinned = new PinnedHead(this.#generations);
+    const pinned = new PinnedHead(this.all);
     return { list: pinned.fragmentsOf(hostId, startMs, endMs), release: () => pinned.release() };
   }
 }

@@ -97,6 +97,11 @@ export class HostCache {
     }
   }
 
+  /** Waits until the running reads of some hosts have ended, whose records may have changed since they began. */
+  async settled(hostIds: readonly string[]): Promise<void> {
+    await Promise.allSettled(new Set(hostIds.map((hostId) => this.#loading.get(hostId))));
+  }
+
   /** Loads a host if it is evicted, and then calls `task` synchronously, before the host can be evicted again. */
   async use<T>(hostId: string, task: () => T | Promise<T>): Promise<T> {
     // The host may be evicted again before this function resumes.

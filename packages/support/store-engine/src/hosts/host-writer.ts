@@ -18,6 +18,8 @@ export interface HostWriterDeps {
   readonly batches: BatchLog;
 }
 
+type HostRecord = Parameters<Batch["putSealed"]>;
+
 /** Limits on what is encoded between two pauses, so that the event loop is not blocked. */
 const recordsPerTurn = 256;
 const bytesPerTurn = 256 * 1024;
@@ -28,9 +30,15 @@ const batchBytes = 2 * 1024 * 1024;
 /**
  * Saves the state of hosts to LevelDB: the series that have no record yet, and the last values. The catalogue is ahead of the
  * journal, so each batch first waits until the journal is durable.
+ *
+ * @param isRepair - whether the hosts have more than the journals gave them
  */
-export async function writeHosts(deps: HostWriterDeps, hostIds: Iterable<string>): Promise<void> {
-  let records: [Uint8Array, Uint8Array][] = [];
+export async function writeHosts(
+  deps: HostWriterDeps,
+  hostIds: Iterable<string>,
+  isRepair = false,
+): Promise<void> {
+  let records: HostRecord[] = [];
   let bytes = 0;
   let turnEnd = bytesPerTurn;
   /** The hosts, each with its change counter from before it was encoded. */
@@ -47,7 +55,7 @@ export async function writeHosts(deps: HostWriterDeps, hostIds: Iterable<string>
   for (const hostId of hostIds) {
     const host = deps.hosts.get(hostId);
     if (host !== undefined) written.push([host, host.changes]);
-    for (const record of recordsOf(deps, hostId)) {
+    for (const record of recordsOf(deps, hostId, isRepair)) {
       records.push(record);
       bytes += record[0].length + record[1].length;
       if (bytes >= batchBytes || records.length === batchRecords) await flush();
@@ -61,14 +69,15 @@ export async function writeHosts(deps: HostWriterDeps, hostIds: Iterable<string>
   for (const [host, changes] of written) host.store(changes);
 }
 
-function putAll(batch: Batch, records: readonly [Uint8Array, Uint8Array][]): void {
-  for (const [key, value] of records) batch.putSealed(key, value);
+function putAll(batch: Batch, records: readonly HostRecord[]): void {
+  for (const record of records) batch.putSealed(...record);
 }
 
 function* recordsOf(
   { catalogue, hosts }: HostWriterDeps,
   hostId: string,
-): Generator<[Uint8Array, Uint8Array]> {
+  isRepair: boolean,
+): Generator<HostRecord> {
   const state = catalogue.host(hostId);
   if (state === undefined) return;
   const host = hosts.get(hostId);
@@ -84,5 +93,5 @@ function* recordsOf(
   const payload = encodeHostState(state);
   const value = sealed(key, payload);
   freeOwn(payload);
-  yield [key, value];
+  yield [key, value, !isRepair && state.retired === undefined];
 }

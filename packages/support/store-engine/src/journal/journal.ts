@@ -286,7 +286,7 @@ export class Journal {
       this.#queue.shift();
       const { generation, sequence } = commit;
       generation.durableCount = commit.endEntry;
-      generation.lastSequence = sequence;
+      generation.noteRecord(sequence, commit.instants, recent);
       this.#lastSequence = sequence;
       this.#queuedBytes -= commit.end - commit.entriesStart;
       this.#deps.highWater.note("journal", { sequence, wallMs, recent });

@@ -30,8 +30,8 @@ export interface Journals {
   /** The files that were found on opening, and those acquired since. */
   readonly all: readonly JournalFile[];
   readonly marks: MarkFile;
-  /** Returns a file to be written from its start. It may have leftovers of an earlier use. */
-  acquire(): Promise<JournalFile>;
+  /** Returns a file to be written from its start. It may have leftovers of an earlier use. A shared store gives it a name. */
+  acquire(name?: string): Promise<JournalFile>;
   /** Returns a file whose content is not needed any more. */
   release(file: JournalFile): void;
   /** Frees the space of the files that are not in use. */

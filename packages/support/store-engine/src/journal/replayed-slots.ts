@@ -1,4 +1,4 @@
-import type { SampleSlots, SeriesDictionary } from "@mon/store/internal";
+import type { Catalogue, SampleSlots, SeriesDictionary } from "@mon/store/internal";
 import { allocateSlots, slotNote } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { WriterHost } from "../write/writer-host.ts";
@@ -15,7 +15,14 @@ interface HostDefinitions {
 export class ReplayedSlots {
   readonly #ofHosts = new Map<WriterHost, HostDefinitions>();
 
-  /** Records the slots of a fragment's new definitions. The writer learns of them too, so that it does not repeat them in this file. */
+  readonly #catalogue: Catalogue | undefined;
+
+  /** @param catalogue - is given for the journal of another process. It may replace dictionaries between two records. */
+  constructor(catalogue?: Catalogue) {
+    this.#catalogue = catalogue;
+  }
+
+  /** Records the slots of a fragment's new definitions. A writer that continues the file learns of them too, so that it does not repeat them. */
   learn(
     host: WriterHost,
     memory: JournalMemory,
@@ -26,6 +33,10 @@ export class ReplayedSlots {
     if (known?.dictionary !== dictionary) {
       known = { dictionary, positions: [], slots: [] };
       this.#ofHosts.set(host, known);
+    }
+    if (this.#catalogue !== undefined) {
+      learnInAnyOrder(known, memory, runs, slots);
+      return;
     }
     host.useDictionary(dictionary);
     let place = 0;
@@ -47,6 +58,8 @@ export class ReplayedSlots {
     const known = this.#ofHosts.get(host);
     if (known === undefined || runs.length === 0) return undefined;
     const { dictionary, positions } = known;
+    if (this.#catalogue !== undefined && this.#catalogue.host(host.hostId)?.dictionary !== dictionary)
+      return undefined;
     const samples = allocateSlots(
       dictionary,
       runs.reduce((sum, { count }) => sum + count, 0),
@@ -65,4 +78,31 @@ export class ReplayedSlots {
     }
     return samples;
   }
+}
+
+/** After a dictionary was replaced, the definitions are met again in the order of their next samples. */
+function learnInAnyOrder(
+  known: HostDefinitions,
+  memory: JournalMemory,
+  runs: readonly SampleRun[],
+  slots: SampleSlots["slots"],
+): void {
+  let place = 0;
+  for (const run of runs) {
+    const first = firstFrom(known.positions, run.position);
+    const end = firstFrom(known.positions, run.position + run.length);
+    if (end - first < run.count) {
+      replaceRange(known.positions, first, end, definitionPositions(memory, run));
+      replaceRange(known.slots, first, end, slots.subarray(place, place + run.count));
+    }
+    place += run.count;
+  }
+}
+
+/** As `splice`, for more items than a call takes arguments. There are at least as many as they replace. */
+function replaceRange(list: number[], first: number, end: number, items: ArrayLike<number>): void {
+  const { length } = list;
+  for (let added = end - first; added < items.length; added++) list.push(0);
+  list.copyWithin(first + items.length, end, length);
+  for (let i = 0; i < items.length; i++) list[first + i] = items[i]!;
 }

@@ -4,6 +4,7 @@ import type { Expiry, PackResult } from "@mon/store/internal";
 import { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { allChunks, firstKeyOfBlock, isSamePartition, noteKeyOf, rangeOfEnded } from "../chunks/chunk-key.ts";
 import { joinOwn } from "../chunks/stored-block.ts";
+import type { Batch } from "../database/batch.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Database, Entry, KeyRange } from "../database/database.ts";
 import { space } from "../database/key.ts";
@@ -48,7 +49,24 @@ export interface MergerDeps {
   readonly memoryBytesMax: number;
   /** A segment gets a label index if it has more shapes than this. */
   readonly unindexedShapesMax: number;
+  readonly sharing: MergerSharing;
 }
+
+/** How changes of the list are coordinated with the other processes of a shared store; see `Session`. */
+export interface MergerSharing {
+  locked<T>(task: () => Promise<T>): Promise<T>;
+  merging<T>(task: () => Promise<T>): Promise<T | undefined>;
+  assertStored(infos: readonly SegmentInfo[]): Promise<void> | undefined;
+  keepReplaced(batch: Batch, segments: readonly Segment[], outputs: readonly Segment[]): void;
+}
+
+/** For a store that one process has to itself. */
+export const unshared: MergerSharing = {
+  locked: (task) => task(),
+  merging: (task) => task(),
+  assertStored: () => undefined,
+  keepReplaced: () => {},
+};
 
 /** The lengths of windows, in hours. Each divides the one before. */
 const windowHours = [24, 12, 6, 3, 1] as const;
@@ -87,6 +105,8 @@ export class Merger {
   #deletesWaiting = 0;
   /** The segments whose checksums were wanted, and which have none. */
   readonly #outdated = new WeakSet<Segment>();
+  /** The results of jobs that a batch may have listed. */
+  readonly #listed = new WeakSet<SegmentInfo>();
   /** The tail of the queue that runs merges, conversions, trims and removals one at a time. Flushes do not wait for it. */
   #turn: Promise<unknown> = Promise.resolve();
   #background: Promise<void> | undefined;
@@ -129,10 +149,19 @@ export class Merger {
 
   /** Writes a generation to segments. Until the generation leaves the head, reads fold its samples with their copies. */
   async flush(generation: Generation): Promise<void> {
-    const { maker, writeTimes } = this.#deps;
-    const { segments } = await maker.flushToSegments(generation, this.#output());
-    await this.#add(segments, (info) => writeTimes.lastIn(rangeOfSegment(info)));
-    this.#count(resultOf(generation.bytes, segments));
+    await this.addFlushed(generation, await this.build(generation));
+  }
+
+  /** Writes the segments of a generation, without listing them. */
+  async build(generation: Generation, windowHours?: number): Promise<readonly SegmentInfo[]> {
+    const output = { ...this.#output(), ...(windowHours && { windowHours }) };
+    return (await this.#deps.maker.flushToSegments(generation, output)).segments;
+  }
+
+  /** Lists the result of {@link build}. */
+  async addFlushed(generation: Generation, infos: readonly SegmentInfo[]): Promise<void> {
+    await this.#add(infos, (info) => this.#deps.writeTimes.lastIn(rangeOfSegment(info)));
+    this.#count(resultOf(generation.bytes, infos));
     this.wake();
   }
 
@@ -144,6 +173,18 @@ export class Merger {
     const { segments } = await maker.rewrite({ kind: "convert", output: this.#output(), records: sorted });
     await this.#add(segments, () => now());
     this.wake();
+  }
+
+  /** Merges segments that have left the list, without listing the result. There is none if an input is damaged. */
+  async buildMerged(inputs: readonly MergeInput[], level: number): Promise<readonly SegmentInfo[]> {
+    const job = { kind: "merge", output: this.#output(), inputs, level, cancelled: this.#cancelled } as const;
+    return (await this.#deps.maker.rewrite(job)).segments;
+  }
+
+  /** Deletes those of some new segments that were never listed. It never rejects. */
+  async removeUnlisted(infos: readonly SegmentInfo[]): Promise<void> {
+    for (const info of infos)
+      if (!this.#listed.has(info)) await this.#deps.segments.blobs.remove(info.name).catch(() => {});
   }
 
   /** Runs a write of chunks to LevelDB. They are converted to segments when imports pause, or by the next `pack`. */
@@ -220,21 +261,25 @@ export class Merger {
    */
   trim<T>(beforeMs: number, trimChunks: () => Promise<T>): Promise<T> {
     return this.#inTurn(async () => {
-      const { segments, batches } = this.#deps;
-      const affected = segments.all.filter((one) => mayEndBy(one, beforeMs) && one.trimmedMs < beforeMs);
-      const gone = affected.filter(({ info }) => rangeOfWindow(info).endMs < beforeMs);
-      if (affected.length > 0) {
-        await batches.append((batch) => {
-          for (const segment of affected) {
-            segment.trimmedMs = beforeMs;
-            if (gone.includes(segment)) deleteSegment(batch, segment);
-            else putSegment(batch, segment);
-          }
-        });
-        segments.replace(gone, []);
-      }
+      await this.#deps.sharing.locked(() => this.#trimSegments(beforeMs));
       return await trimChunks();
     });
+  }
+
+  async #trimSegments(beforeMs: number): Promise<void> {
+    const { segments, batches, sharing } = this.#deps;
+    const affected = segments.all.filter((one) => mayEndBy(one, beforeMs) && one.trimmedMs < beforeMs);
+    if (affected.length === 0) return;
+    const gone = affected.filter(({ info }) => rangeOfWindow(info).endMs < beforeMs);
+    await batches.append((batch) => {
+      for (const segment of affected) {
+        segment.trimmedMs = beforeMs;
+        if (gone.includes(segment)) deleteSegment(batch, segment);
+        else putSegment(batch, segment);
+      }
+      sharing.keepReplaced(batch, gone, []);
+    });
+    segments.replace(gone, []);
   }
 
   /**
@@ -247,7 +292,7 @@ export class Merger {
     task: (segments: readonly Segment[], hide: () => Promise<void>) => Promise<T>,
   ): Promise<T> {
     const { hostId } = partition;
-    return this.#inTurn(() => {
+    return this.#inLockedTurn(() => {
       const segments = this.#deps.segments.all.filter((segment) => hourBitOf(segment, partition) !== 0);
       return task(segments, async () => {
         const having: Segment[] = [];
@@ -296,7 +341,7 @@ export class Merger {
 
   /** Writes what can be read of a damaged segment to a new one. The damaged one stays in the list, so that reads name the loss. */
   salvage(segment: Segment): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#inLockedTurn(async () => {
       const { maker, segments } = this.#deps;
       if (segment.isSalvaged || !segments.all.includes(segment)) return;
       const { info } = segment;
@@ -318,22 +363,26 @@ export class Merger {
 
   /** Deletes a salvaged segment, when its loss has ended. */
   discard(segment: Segment): Promise<void> {
-    return this.#inTurn(async () => {
-      const { batches, segments } = this.#deps;
+    return this.#inLockedTurn(async () => {
+      const { batches, segments, sharing } = this.#deps;
       if (!segment.isSalvaged || !segments.all.includes(segment)) return;
-      await batches.append((batch) => deleteSegment(batch, segment));
+      await batches.append((batch) => {
+        deleteSegment(batch, segment);
+        sharing.keepReplaced(batch, [segment], []);
+      });
       segments.replace([segment], []);
     });
   }
 
   /** Removes segments with all their samples. */
   drop(names: ReadonlySet<string>): Promise<void> {
-    return this.#inTurn(async () => {
-      const { batches, segments } = this.#deps;
+    return this.#inLockedTurn(async () => {
+      const { batches, segments, sharing } = this.#deps;
       const gone = segments.all.filter(({ info }) => names.has(info.name));
       if (gone.length === 0) return;
       await batches.append((batch) => {
         for (const segment of gone) deleteSegment(batch, segment);
+        sharing.keepReplaced(batch, gone, []);
       });
       segments.replace(gone, []);
     });
@@ -373,6 +422,20 @@ export class Merger {
     const run = this.#turn.then(task);
     this.#turn = run.catch(() => {});
     return run;
+  }
+
+  #inLockedTurn<T>(task: () => Promise<T>): Promise<T> {
+    return this.#inTurn(() => this.#deps.sharing.locked(task));
+  }
+
+  /** Changes the record of a segment, unless another process has replaced it. */
+  #mark(segment: Segment, change: () => void): Promise<void> {
+    const { segments, batches, sharing } = this.#deps;
+    return sharing.locked(async () => {
+      if (!segments.all.includes(segment)) return;
+      change();
+      await batches.append((batch) => putSegment(batch, segment));
+    });
   }
 
   /** Does one merge or conversion. @returns undefined when there is nothing that can be done */
@@ -415,7 +478,7 @@ export class Merger {
    * segment comes first, because queries read it most.
    */
   async #rewriteOutdated(): Promise<PackResult | undefined> {
-    const { batches, signal, unindexedShapesMax } = this.#deps;
+    const { signal, unindexedShapesMax } = this.#deps;
     const [segment] = this.#mergeable
       .filter((one) => this.#outdated.has(one) || !one.isIndexed)
       .sort((a, b) => b.info.startHour - a.info.startHour);
@@ -426,30 +489,37 @@ export class Merger {
         return undefined;
       return await this.#merge({ inputs: [segment], level: segment.info.level }, undefined);
     }
-    segment.isIndexed = true;
-    await batches.append((batch) => putSegment(batch, segment));
+    await this.#mark(segment, () => (segment.isIndexed = true));
     return nothing;
   }
 
   /** Removes the expired series from the smallest segment that a cutoff has passed. A segment without any is only marked. */
   async #expire(expiry: Expiry): Promise<PackResult | undefined> {
-    const { batches, signal } = this.#deps;
+    const { signal } = this.#deps;
     const [segment] = this.#mergeable
       .filter((one) => isRewriteDue(one, expiry))
       .sort((a, b) => a.info.bytes - b.info.bytes);
     if (segment === undefined) return undefined;
     if (await hasExpiredSeries(segment.file, expiry, signal))
       return await this.#merge({ inputs: [segment], level: segment.info.level }, expiry);
-    segment.expired = markOf(segment.info, expiry);
-    await batches.append((batch) => putSegment(batch, segment));
+    await this.#mark(segment, () => (segment.expired = markOf(segment.info, expiry)));
     return nothing;
   }
 
-  async #merge(
+  #merge(plan: PlannedMerge<Segment>, expiry: Expiry | undefined): Promise<PackResult | undefined> {
+    return this.#deps.sharing.merging(() => this.#rewrite(plan, expiry));
+  }
+
+  async #rewrite(
     { inputs, level }: PlannedMerge<Segment>,
     expiry: Expiry | undefined,
   ): Promise<PackResult | undefined> {
-    const { maker, batches, segments } = this.#deps;
+    const { maker, batches, segments, sharing } = this.#deps;
+    // Another process may replace the inputs, or hide more of them.
+    const states = inputs.map(stateOf);
+    const areCurrent = (): boolean =>
+      inputs.every((input, i) => segments.all.includes(input) && stateOf(input) === states[i]);
+    if (!areCurrent()) return nothing;
     const bytesBefore = sumOf(inputs.map(({ info }) => info));
     // A single segment is rewritten to free space, so that must not wait for much of it.
     const leftBytes = inputs.length === 1 ? batchBytes : this.#deps.reserveBytes();
@@ -473,14 +543,25 @@ export class Merger {
     for (const { index, reason } of damaged) inputs[index]!.noteDamage(reason);
     if (damaged.length > 0) return nothing;
     const lastWriteMs = Math.max(...inputs.map(({ info }) => info.lastWriteMs!));
-    const added = merged.map((info) => segments.create(info, lastWriteMs));
-    for (const segment of added) segment.expired = expiry && markOf(segment.info, expiry);
-    await batches.append((batch) => {
-      for (const segment of added) putSegment(batch, segment);
-      for (const segment of inputs) deleteSegment(batch, segment);
-    });
-    segments.replace(inputs, added);
-    return resultOf(bytesBefore, merged);
+    const list = async (): Promise<PackResult> => {
+      if (!areCurrent()) return nothing;
+      await sharing.assertStored(merged);
+      const added = merged.map((info) => this.#create(info, lastWriteMs));
+      for (const segment of added) segment.expired = expiry && markOf(segment.info, expiry);
+      await batches.append((batch) => {
+        for (const segment of added) putSegment(batch, segment);
+        for (const segment of inputs) deleteSegment(batch, segment);
+        sharing.keepReplaced(batch, inputs, added);
+      });
+      segments.replace(inputs, added);
+      return resultOf(bytesBefore, merged);
+    };
+    return await sharing.locked(list).finally(() => this.removeUnlisted(merged));
+  }
+
+  #create(info: SegmentInfo, lastWriteMs: number): Segment {
+    this.#listed.add(info);
+    return this.#deps.segments.create(info, lastWriteMs);
   }
 
   /** Converts the next chunks. Exactly those that were read are deleted (R13), and a damaged one stays. */
@@ -548,17 +629,20 @@ export class Merger {
     lastWriteMsOf: (info: SegmentInfo) => number,
     chunkKeys: readonly Uint8Array[] = [],
   ): Promise<void> {
-    const { segments, batches } = this.#deps;
-    const added = infos.map((info) => segments.create(info, lastWriteMsOf(info)));
-    // The segments must be visible before the chunks disappear. Batches are written in order, so later ones cannot overtake
-    // this.
-    segments.replace([], added);
-    await batches.append((batch) => {
-      for (const segment of added) putSegment(batch, segment);
-      for (const key of chunkKeys) {
-        batch.delete(key);
-        batch.delete(noteKeyOf(key));
-      }
+    const { segments, batches, sharing } = this.#deps;
+    await sharing.locked(async () => {
+      await sharing.assertStored(infos);
+      const added = infos.map((info) => this.#create(info, lastWriteMsOf(info)));
+      // The segments must be visible before the chunks disappear. Batches are written in order, so later ones cannot overtake
+      // this.
+      segments.replace([], added);
+      await batches.append((batch) => {
+        for (const segment of added) putSegment(batch, segment);
+        for (const key of chunkKeys) {
+          batch.delete(key);
+          batch.delete(noteKeyOf(key));
+        }
+      });
     });
   }
 
@@ -600,6 +684,11 @@ function conversionOrder(nowMs: number): KeyRange[] {
 
 function inputOf({ info, trimmedMs, removed, tombstones }: Segment): MergeInput {
   return { info, hidden: { trimmedMs, removed }, deletions: tombstones.map(({ deletion }) => deletion) };
+}
+
+/** Changes whenever more of a segment is hidden. */
+function stateOf({ trimmedMs, removedPartitions, tombstones }: Segment): string {
+  return `${trimmedMs} ${removedPartitions} ${tombstones.length}`;
 }
 
 const nothing: PackResult = { blocks: 0, bytesBefore: 0, bytesAfter: 0 };

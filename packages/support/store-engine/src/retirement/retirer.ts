@@ -203,7 +203,7 @@ export class Retirer {
     const { size } = series;
     const unflushedMs = new Set<number>();
     let firstMs = Number.POSITIVE_INFINITY;
-    for (const generation of this.#deps.journal.head.generations) {
+    for (const generation of this.#deps.journal.head.all) {
       if (generation === flushed) continue;
       const { count } = generation;
       for (const entry of generation.entriesOf(

@@ -99,13 +99,13 @@ export interface PinnedSegments extends Disposable {
 }
 
 /** The payload of a `g` record. */
-type SegmentRecord = SegmentInfo & {
+export type SegmentRecord = SegmentInfo & {
   readonly trimmedMs?: number;
   readonly deletions?: readonly Deletion[];
   readonly expired?: ExpiryMark;
 };
 /** The payload of a `t` record. */
-type RemovalRecord = readonly [segment: string, hostId: string, hours: number];
+export type RemovalRecord = readonly [segment: string, hostId: string, hours: number];
 
 const fileName = /^(\d+)_-?\d+\.seg$/;
 
@@ -118,6 +118,8 @@ export class SegmentList {
   /** Returns the current expiry, which applies to all segments. */
   expiry: () => Expiry | undefined = () => undefined;
   readonly #caches: SegmentCaches;
+  /** Whether other processes use the blobs too. They are then deleted by the `Sweeper`. */
+  readonly #isShared: boolean;
   /** Roughly the oldest first: after opening, a merged segment follows those flushed before its merge. It is replaced, never changed. */
   #segments: readonly Segment[] = [];
   /** Segments that have left the list, and still have readers. */
@@ -128,34 +130,36 @@ export class SegmentList {
   /** The segments whose records had no `lastWriteMs`, because an earlier release wrote them. */
   readonly undated: Segment[] = [];
 
-  private constructor(blobs: Blobs, cacheBytes: number) {
+  private constructor(blobs: Blobs, cacheBytes: number, isShared: boolean) {
+    this.#isShared = isShared;
     this.blobs = blobs;
     this.cacheBytes = cacheBytes;
     this.#caches = createCaches(cacheBytes / 2, cacheBytes);
   }
 
   static async load(
-    { database, blobs }: { readonly database: Database; readonly blobs: Blobs },
+    {
+      database,
+      blobs,
+      isShared = false,
+    }: { readonly database: Database; readonly blobs: Blobs; readonly isShared?: boolean },
     cacheBytes: number,
     nowMs: number,
     onDamage: (reason: string) => void,
   ): Promise<SegmentList> {
-    const list = new SegmentList(blobs, cacheBytes);
+    const list = new SegmentList(blobs, cacheBytes, isShared);
     const byName = new Map<string, Segment>();
     for await (const record of records<SegmentRecord>(database, space.segment, onDamage)) {
-      const { trimmedMs, deletions = [], expired, ...info } = record;
-      const segment = list.create(info, info.lastWriteMs ?? (await list.#modifiedMs(info.name)) ?? nowMs);
-      if (info.lastWriteMs === undefined) list.undated.push(segment);
-      segment.trimmedMs = trimmedMs ?? segment.trimmedMs;
-      segment.tombstones = deletions.map((deletion) => new Tombstone(deletion));
-      segment.expired = expired;
-      byName.set(info.name, segment);
+      const lastWriteMs = record.lastWriteMs ?? (await list.#modifiedMs(record.name)) ?? nowMs;
+      const segment = list.fromRecord({ ...record, lastWriteMs });
+      if (record.lastWriteMs === undefined) list.undated.push(segment);
+      byName.set(record.name, segment);
     }
     for await (const [name, hostId, hours] of records<RemovalRecord>(database, space.removal, onDamage))
       byName.get(name)?.remove(hostId, hours);
     list.#segments = [...byName.values()];
     const files = await blobs.list();
-    list.#unlisted = files.filter((name) => fileName.test(name) && !byName.has(name));
+    if (!isShared) list.#unlisted = files.filter((name) => fileName.test(name) && !byName.has(name));
     const present = new Set(files);
     for (const segment of byName.values()) {
       const { name } = segment.info;
@@ -168,6 +172,11 @@ export class SegmentList {
 
   get all(): readonly Segment[] {
     return this.#segments;
+  }
+
+  /** The names of the segments that have left the list, and still have readers. */
+  get stillRead(): string[] {
+    return Array.from(this.#retired, ({ info }) => info.name);
   }
 
   /** Returns when a file was last modified, or undefined if it is missing. */
@@ -188,6 +197,42 @@ export class SegmentList {
     return new Segment(new SegmentFile(this.blobs, { ...info, lastWriteMs }, this.#caches), () =>
       this.expiry(),
     );
+  }
+
+  /** Makes a segment that is not in the list yet from a record with `lastWriteMs`. */
+  fromRecord(record: SegmentRecord): Segment {
+    const { trimmedMs: _trimmedMs, deletions: _deletions, expired: _expired, ...info } = record;
+    const segment = this.create(info, info.lastWriteMs!);
+    applyRecord(segment, record);
+    return segment;
+  }
+
+  /**
+   * Takes over the records that another process has written in one batch.
+   *
+   * @param records - by name; undefined where one was deleted
+   * @returns whether reads may give other results now
+   */
+  follow(
+    records: ReadonlyMap<string, SegmentRecord | undefined>,
+    removals: readonly RemovalRecord[],
+  ): boolean {
+    if (records.size + removals.length === 0) return false;
+    const byName = new Map(this.#segments.map((segment) => [segment.info.name, segment]));
+    const gone = this.#segments.filter(({ info }) => records.has(info.name) && !records.get(info.name));
+    const added: Segment[] = [];
+    let isChanged = removals.length > 0 || gone.some(({ isDamaged }) => isDamaged);
+    for (const [name, record] of records) {
+      if (record === undefined) continue;
+      const known = byName.get(name);
+      if (known === undefined) added.push(this.fromRecord(record));
+      else applyRecord(known, record);
+      isChanged ||= known !== undefined;
+    }
+    this.replace(gone, added);
+    for (const [name, hostId, hours] of removals)
+      this.#segments.find(({ info }) => info.name === name)?.remove(hostId, hours);
+    return isChanged || (gone.length > 0 && added.length === 0);
   }
 
   /** Adds the unlisted files to the list, after LevelDB may have lost records. Samples that are there twice are folded by reads. */
@@ -236,7 +281,7 @@ export class SegmentList {
       this.#retired.delete(segment);
       segment.file.evict();
       // A file that cannot be deleted now is not in the list, so the next open deletes it.
-      this.blobs.remove(segment.info.name).catch(() => {});
+      if (!this.#isShared) this.blobs.remove(segment.info.name).catch(() => {});
     }
   }
 }
@@ -246,16 +291,30 @@ export function damagedSegmentName(damage: string): string | undefined {
   return /^segments\/([^:]+):/.exec(damage)?.[1];
 }
 
-export function putSegment(batch: Batch, segment: Segment): void {
-  const { info, isIndexed, trimmedMs, tombstones, expired } = segment;
-  const record: SegmentRecord = {
+function applyRecord(
+  segment: Segment,
+  { trimmedMs, deletions = [], expired, isIndexed }: SegmentRecord,
+): void {
+  segment.trimmedMs = trimmedMs ?? segment.trimmedMs;
+  // Tombstones are only added.
+  if (deletions.length > segment.tombstones.length)
+    segment.tombstones = deletions.map((deletion) => new Tombstone(deletion));
+  segment.expired = expired;
+  segment.isIndexed = isIndexed === true;
+}
+
+export function recordOfSegment({ info, isIndexed, trimmedMs, tombstones, expired }: Segment): SegmentRecord {
+  return {
     ...info,
     isIndexed,
     ...(Number.isFinite(trimmedMs) && { trimmedMs }),
     ...(expired !== undefined && expired.periods > 0 && { expired }),
     ...(tombstones.length > 0 && { deletions: tombstones.map(({ deletion }) => deletion) }),
   };
-  batch.put(hostKey(space.segment, info.name), jsonPayload(record));
+}
+
+export function putSegment(batch: Batch, segment: Segment): void {
+  batch.put(hostKey(space.segment, segment.info.name), jsonPayload(recordOfSegment(segment)));
   for (const hostId of segment.removed.keys()) putRemoval(batch, segment, hostId);
 }
 

@@ -21,6 +21,8 @@ export interface FlusherDeps extends HostWriterDeps {
   readonly beforeFlush: (generation: Generation) => Promise<void>;
   /** All records of the journal up to this sequence are flushed already. */
   readonly flushedSequence: number;
+  /** Replaces the flush in a shared store. It calls `drop` when the segments are listed. */
+  readonly flushShared: ((generation: Generation, drop: () => void) => Promise<void>) | undefined;
   readonly now: () => number;
   /** Runs a task exclusively with all other maintenance tasks. */
   readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
@@ -104,7 +106,7 @@ export class Flusher {
       try {
         await this.#deps.merger.waitForBacklog();
         await this.#deps.beforeFlush(generation);
-        await exclusively(() => this.#flush(generation));
+        await (this.#flushShared(generation) ?? exclusively(() => this.#flush(generation)));
         this.#failure = undefined;
         backoff.reset();
         this.#notifyProgress();
@@ -127,7 +129,7 @@ export class Flusher {
   }
 
   async #flush(generation: Generation): Promise<void> {
-    const { journal, batches, merger, highWater, files, buffers } = this.#deps;
+    const { journal, batches, merger, highWater, files } = this.#deps;
     this.#stop.signal.throwIfAborted();
     await journal.sync();
     await this.#deps.resumption.check(generation.hosts.keys());
@@ -140,18 +142,25 @@ export class Flusher {
     journal.head.remove(generation);
     files.release(await generation.file);
     await this.#detach(generation);
-    // Earlier readers may still have views of the buffers. Returning them to the pool matters, because garbage collectors free
-    // shared memory late: they do not count it, and every thread that has seen it must collect it first.
-    generation.whenUnread(() => buffers.give(generation.buffers));
   }
 
-  /** Drops what the hosts keep of a generation. */
+  #flushShared(generation: Generation): Promise<void> | undefined {
+    const { journal, flushShared } = this.#deps;
+    return flushShared?.(generation, () => journal.head.remove(generation)).then(() =>
+      this.#detach(generation),
+    );
+  }
+
+  /** Drops what the hosts keep of a generation, and frees its buffers. */
   async #detach(generation: Generation): Promise<void> {
     let looked = 0;
     for (const hostId of generation.hosts.keys()) {
       this.#deps.hosts.get(hostId)?.leave(generation);
       if (++looked % hostsPerTurn === 0) await nextTurn();
     }
+    // Earlier readers may still have views of the buffers. Returning them to the pool matters, because garbage collectors free
+    // shared memory late: they do not count it, and every thread that has seen it must collect it first.
+    generation.whenUnread(() => this.#deps.buffers.give(generation.buffers));
   }
 
   /** Stops flushing and waits for the running flush, which may fail because the store is closing. */

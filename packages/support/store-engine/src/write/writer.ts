@@ -84,6 +84,12 @@ export class Writer {
     };
   }
 
+  /** Returns the end of the pause that applies to one of some hosts, by default to any; undefined if there is none. */
+  pauseOf(hostIds?: readonly string[]): Promise<void> | undefined {
+    const applies = hostIds?.some((hostId) => this.#pausedHostIds?.has(hostId) ?? true) ?? true;
+    return applies ? this.#paused : undefined;
+  }
+
   /**
    * Writes fragments, and resolves when the accepted ones are durable.
    *
