@@ -1,4 +1,4 @@
-import { blockStart, type Deletion } from "@mon/store";
+import { blockStart, type Deletion, StoreError } from "@mon/store";
 import { createBackup, verifyBackup } from "@mon/store/backup";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
@@ -197,6 +197,37 @@ it("repeats a delete that has not waited for a stalled step (P9)", async () => {
   await held.waitForMigration();
   expect(await valuesOf(held)).toEqual({ "h a": all["h a"] });
 });
+
+it.each(Array.from({ length: 10 }, (_, i) => 1 + i * 19))(
+  "continues after a process was killed at its write %i",
+  async (count) => {
+    const killed = create();
+    await server.redis.hset(stateKey, "step", "other");
+    await killed.open();
+    const died = Promise.withResolvers<void>();
+    let writes = 0;
+    for (const method of ["read", "send"] as const) {
+      const run = killed.servers![method].bind(killed.servers);
+      killed.servers![method] = (async (batches: Parameters<typeof run>[0]) => {
+        if (method === "send") writes++;
+        if (writes < count) return run(batches);
+        died.resolve();
+        throw new StoreError("STORE_UNAVAILABLE", "the process is dead");
+      }) as never;
+    }
+    await server.redis.hdel(stateKey, "step");
+    await Promise.race([died.promise, killed.waitForMigration()]);
+    writes = count;
+    await killed.close();
+    await server.redis.hset(stateKey, "lockedUntil", 0);
+    const next = await migrate({ engine: { wait: hurry, times: { followMs: 1_000, silentMs: 100 } } });
+    expect(await valuesOf(next)).toEqual(all);
+    expect(await next.hosts({ limit: 9 })).toMatchObject([{ metadata: { os: "linux" } }]);
+    expect(await next.lossRecords()).toEqual([]);
+    await next.clean();
+    expect(await oldKeys()).toEqual([]);
+  },
+);
 
 it("keeps the old keys while their copy cannot be read", async () => {
   const { held, release, warnings } = await openHeld("GETRANGE", oldestSegment);

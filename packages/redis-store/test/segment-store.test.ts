@@ -97,8 +97,24 @@ describe("expiry", () => {
     for (const days of await daysLeft("blob")) expect(days).toEqual(about(days > 8 ? 10 : 6));
     const lasting = /^monitor:(meta|written|expiry):/;
     for (const key of await server.redis.keys("monitor:*"))
-      if (!lasting.test(key) && !/:(blob|probe|journal):/.test(key))
+      if (!lasting.test(key) && !/:(blob|probe):/.test(key))
         expect([key, (await server.redis.pttl(key)) / dayMs]).toEqual([key, about(20)]);
+  });
+
+  it("gives the keys of a running process the retention of a new host at once (R18)", async () => {
+    const retentionMs = (hostId: string): number => (hostId === "long" ? 40 : 2) * dayMs;
+    const opened = await open({ retentionMs, hostRetentionMs: retentionMs });
+    const large = Object.fromEntries(Array.from({ length: 900 }, (_, i) => [`${"a".repeat(200)}${i}`, i]));
+    for (const [hostId, days] of [
+      ["short", 2],
+      ["long", 40],
+    ] as const) {
+      await store(opened, report(hostId, nowMs, { a: 1 }));
+      for (const kind of ["journal", "log"]) expect(await daysLeft(kind)).toEqual([about(days)]);
+    }
+    for (let i = 0; (await daysLeft("journal")).length < 2; i++)
+      await store(opened, report(`h${i}`, nowMs, large));
+    expect(await daysLeft("journal")).toEqual([about(40), about(40)]);
   });
 
   it("does not shorten the life of a segment that a process with a shorter retention writes", async () => {

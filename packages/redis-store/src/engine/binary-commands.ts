@@ -106,20 +106,18 @@ function evenWhenFull({ commands }: SlotBatch): BinaryCommand[] {
     else parsed.at(-1)!.push(bytes.subarray(end + 2, end + 2 + length));
     at = isArray ? end + 2 : end + 4 + length;
   }
-  return parsed
-    .filter(({ length }) => length > 1)
-    .map(([name, first, ...rest]) =>
-      textOf(name) === "EVALSHA"
-        ? ["EVAL", `${passMemoryCheck}\n${sources.get(textOf(first))}`, ...rest]
-        : [
-            "EVAL",
-            `${passMemoryCheck} return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))`,
-            1,
-            first!,
-            name!,
-            ...rest,
-          ],
-    );
+  return parsed.map(([name, first, ...rest]) =>
+    textOf(name) === "EVALSHA"
+      ? ["EVAL", `${passMemoryCheck}\n${sources.get(textOf(first))}`, ...rest]
+      : [
+          "EVAL",
+          `${passMemoryCheck} return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))`,
+          1,
+          first!,
+          name!,
+          ...rest,
+        ],
+  );
 }
 
 export function evaluate(
@@ -129,6 +127,11 @@ export function evaluate(
 ): BinaryCommand {
   sources.set(sha, source);
   return ["EVALSHA", sha, keys.length, ...keys, ...args];
+}
+
+/** Returns the command that makes a key expire after some time, or never. */
+export function prolong(key: string, lifetimeMs: number): BinaryCommand {
+  return Number.isFinite(lifetimeMs) ? ["PEXPIRE", key, lifetimeMs] : ["PERSIST", key];
 }
 
 export function textOf(reply: Reply | undefined): string {

@@ -34,6 +34,8 @@ export interface RedisBackendDeps {
 }
 
 export interface StoreServices extends BlobPolicy, Pick<Backend, "createReserve"> {
+  /** Returns how long a new journal must last, or infinity. */
+  journalLifetimeMs(): number;
   /** @param scripts - those of the back end */
   connect(
     scripts: readonly Script[],
@@ -64,7 +66,10 @@ export class RedisBackend implements Backend {
   async open(): Promise<Storage> {
     this.#connected ??= await this.#connect();
     const connected = this.#connected;
-    const journals = new RedisJournals(connected);
+    const journals = new RedisJournals(
+      connected,
+      () => this.#deps.services?.journalLifetimeMs() ?? Number.POSITIVE_INFINITY,
+    );
     const shared = sharingOf({ ...connected, journals, times: { ...defaultTimes, ...this.#deps.times } });
     return { database: new RedisRecords(connected), journals, blobs: connected.blobs, shared };
   }

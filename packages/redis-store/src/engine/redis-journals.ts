@@ -2,7 +2,7 @@ import { StoreError } from "@mon/store";
 import type { Commit, JournalFile, Journals, JournalTail, MarkFile } from "@mon/store-engine/internal";
 import { Script } from "../servers/script.ts";
 import type { Reply } from "../wire/reply.ts";
-import { evaluate, textOf } from "./binary-commands.ts";
+import { evaluate, prolong, textOf } from "./binary-commands.ts";
 import type { StoreAccess } from "./manifest.ts";
 
 /** A journal continues in a new key at this size, because a server blocks while it moves a key to another. */
@@ -25,7 +25,10 @@ return 0`);
 /** Keys: the open list, and the part that it becomes. Arguments: its length, and the new number of parts. Returns the new length. */
 const continueScript = new Script(`if redis.call('LLEN', KEYS[1]) ~= tonumber(ARGV[1]) then return 0 end
 redis.call('RENAME', KEYS[1], KEYS[2])
-return redis.call('RPUSH', KEYS[1], ARGV[2])`);
+redis.call('RPUSH', KEYS[1], ARGV[2])
+local ttl = redis.call('PTTL', KEYS[2])
+if ttl > 0 then redis.call('PEXPIRE', KEYS[1], string.format('%d', ttl)) end
+return 1`);
 
 /**
  * Keys: the open list, the sealed one, and a part. Arguments: the number of that part, and an index in it. Returns the number of
@@ -57,9 +60,12 @@ export class RedisJournals implements Journals {
   /** A process continues no earlier journal. It follows them, like those of others. */
   readonly all: readonly JournalFile[] = [];
   readonly #access: StoreAccess;
+  readonly #lifetimeMs: () => number;
 
-  constructor(access: StoreAccess) {
+  /** @param lifetimeMs - returns how long a new journal must last, or infinity */
+  constructor(access: StoreAccess, lifetimeMs: () => number) {
     this.#access = access;
+    this.#lifetimeMs = lifetimeMs;
   }
 
   async acquire(name: string): Promise<RedisJournal> {
@@ -70,7 +76,7 @@ export class RedisJournals implements Journals {
 
   async keep(name: string): Promise<void> {
     const { commands, keys } = this.#access;
-    await commands.send(name, ["PERSIST", keys.openJournal(name)]);
+    await commands.send(name, prolong(keys.openJournal(name), this.#lifetimeMs()));
   }
 
   tailOf(name: string): JournalTail {
@@ -163,6 +169,13 @@ export class RedisJournal implements JournalFile {
         `${this.path}: the journal was sealed, or the server has lost its end`,
       );
     this.#length = expected;
+  }
+
+  /** Renews the expiry of all its lists. */
+  async prolong(lifetimeMs: number): Promise<void> {
+    const { commands, keys } = this.#access;
+    const parts = Array.from({ length: this.#parts }, (_, part) => keys.journalPart(this.#name, part));
+    await commands.send(this.#name, ...[this.path, ...parts].map((key) => prolong(key, lifetimeMs)));
   }
 
   /** A commit that is under way makes this check itself. */

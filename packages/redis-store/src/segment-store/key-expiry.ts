@@ -54,6 +54,8 @@ export class KeyExpiry {
   readonly #deps: KeyExpiryDeps;
   #recorded: Lifetimes = { samplesMs: 0, hostsMs: 0 };
   #shortestMs = Number.POSITIVE_INFINITY;
+  /** Each part of a blob asks for its expiry, and `own` may visit every host. */
+  #lastBlob: { readonly name: string; readonly ownMs: number } | undefined;
 
   constructor(deps: KeyExpiryDeps) {
     this.#deps = deps;
@@ -88,7 +90,8 @@ export class KeyExpiry {
 
   /** Returns when a new blob expires, or infinity. */
   ofBlob(name: string): number {
-    const samplesMs = Math.max(this.#recorded.samplesMs, this.#deps.own().samplesMs);
+    if (this.#lastBlob?.name !== name) this.#lastBlob = { name, ownMs: this.#deps.own().samplesMs };
+    const samplesMs = Math.max(this.#recorded.samplesMs, this.#lastBlob.ownMs);
     return Math.ceil(Math.max(endOf(name) + samplesMs, this.#deps.serverNow() + blobLifeMsMin));
   }
 

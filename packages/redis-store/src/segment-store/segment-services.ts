@@ -56,6 +56,10 @@ export class SegmentServices implements StoreServices {
     return this.connection.expiry.ofBlob(name);
   }
 
+  journalLifetimeMs(): number {
+    return this.connection!.expiry.lifetimeMs([]);
+  }
+
   freeBytes(): number {
     return this.#reserve!.freeBytes;
   }

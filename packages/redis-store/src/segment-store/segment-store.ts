@@ -36,10 +36,12 @@ import {
   type TrimResult,
   type UsageSelector,
 } from "@mon/store/internal";
-import type { EngineStoreDeps, LevelStoreOptions, LevelStoreStats } from "@mon/store-engine/internal";
+import type { EngineStoreDeps, LevelStoreStats } from "@mon/store-engine/internal";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
+import { prolong } from "../engine/binary-commands.ts";
 import { manifestTag } from "../engine/engine-keys.ts";
-import { RedisEngineStore } from "../engine/redis-engine-store.ts";
+import { RedisEngineStore, type RedisEngineStoreDeps } from "../engine/redis-engine-store.ts";
+import { RedisJournal } from "../engine/redis-journals.ts";
 import { isHostId, KeySpace } from "../keys/key-space.ts";
 import { engineTarget } from "../migration/engine-target.ts";
 import type { ReportQueue } from "../queue/report-queue.ts";
@@ -59,7 +61,7 @@ import { SegmentServices } from "./segment-services.ts";
 export interface SegmentStoreDeps extends ConnectionDeps, Pick<EngineStoreDeps, "expiry"> {
   readonly options?: Omit<RedisStoreOptions, "bucketMs" | "rememberedHosts">;
   /** Settings of the storage engine, for tests. They are not part of the API. */
-  readonly engine?: Pick<EngineStoreDeps, "maker" | "wait"> & { readonly options?: LevelStoreOptions };
+  readonly engine?: Pick<RedisEngineStoreDeps, "maker" | "wait" | "options" | "times">;
 }
 
 /** How often the expiry of keys is renewed. */
@@ -248,7 +250,14 @@ export class SegmentStore extends RedisEngineStore implements CompleteStore {
       return lastMapped!;
     });
     watch.written(fragments, results);
+    await this.#coverRetentionOf(fragments.filter((_, i) => results[i]!.status === "stored"));
     return results;
+  }
+
+  /** Renews the expiry of keys at once if one of some hosts has a longer retention than all before it. */
+  async #coverRetentionOf(written: readonly Pick<Fragment, "hostId">[]): Promise<void> {
+    const samplesMs = this.#connection?.expiry.samplesMs ?? Number.POSITIVE_INFINITY;
+    if (written.some(({ hostId }) => this.#options.retentionMs(hostId) > samplesMs)) await this.#renew();
   }
 
   /** Skips the fragments that are older than the retention. */
@@ -270,6 +279,7 @@ export class SegmentStore extends RedisEngineStore implements CompleteStore {
     }
     try {
       const receipt = await super.importPartition(partition, admitted());
+      if (receipt.fragments > 0) await this.#coverRetentionOf([partition]);
       return { ...receipt, fragments: receipt.fragments + skipped };
     } finally {
       watch.noteWrite(partition.blockStartMs);
@@ -467,7 +477,7 @@ export class SegmentStore extends RedisEngineStore implements CompleteStore {
     return { samplesMs: longestOf(retentionMs), hostsMs: longestOf(hostRetentionMs) };
   }
 
-  /** Renews the expiry of the manifest, and drops the segments that have expired. It never rejects, because the next call tries again. */
+  /** Renews the expiry of the manifest and of this process's journals, and drops the segments that have expired. It never rejects, because the next call tries again. */
   #renew(): Promise<void> {
     this.#renewing = this.#renewing
       .then(async () => {
@@ -486,9 +496,13 @@ export class SegmentStore extends RedisEngineStore implements CompleteStore {
   async #prolongKeys(): Promise<void> {
     const { commands, expiry } = this.#services.connection!;
     const lifetimeMs = expiry.lifetimeMs(this.contents?.segments.all.map(({ info }) => info.name) ?? []);
-    const prolong = (key: string) =>
-      Number.isFinite(lifetimeMs) ? ["PEXPIRE", key, lifetimeMs] : ["PERSIST", key];
-    await commands.send(manifestTag, ...this.#services.engineKeys.all.map(prolong));
+    // The manifest must outlast the journals, or they would pass for the rest of a lost store.
+    const keys = this.#services.engineKeys.all;
+    await commands.send(manifestTag, ...keys.map((key) => prolong(key, lifetimeMs + 2 * renewalMs)));
+    for (const generation of this.contents?.journal.head.generations ?? []) {
+      const file = await generation.file;
+      if (file instanceof RedisJournal) await file.prolong(lifetimeMs);
+    }
   }
 
   /** Returns within about a second. For servers that do not respond in that time, it reports the last known values. */
