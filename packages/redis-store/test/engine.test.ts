@@ -260,6 +260,20 @@ it("loses nothing when the manifest goes back", async () => {
   expect(await next.store.latest(["h"])).toMatchObject([{ samples: [{ value: 3 }] }]);
 });
 
+it("reports the loss when a flush is lost together with the end of its journal", async () => {
+  const process = await start();
+  await process.write(report(1));
+  const journal = await longestJournal();
+  const goBack = await saveManifest();
+  await writeAndFlush(process, 2);
+  process.pause();
+  await server.redis.rpop(journal);
+  await server.redis.del(await keysOf("blob"));
+  await goBack();
+  process.resume();
+  expect(await process.read()).toEqual({ values: [1], isPartial: true });
+});
+
 it("reports a lost manifest, and lists again what a running process knows", async () => {
   const process = await start();
   await writeAndFlush(process, 2);

@@ -70,6 +70,10 @@ export class FollowedJournal {
     if (known === undefined || (!known.isFinal && mark.lastSequence >= known.lastSequence)) this.#mark = mark;
   }
 
+  get mark(): JournalMark | undefined {
+    return this.#mark;
+  }
+
   get hasGaps(): boolean {
     return this.#gaps.minMs <= this.#gaps.maxMs;
   }

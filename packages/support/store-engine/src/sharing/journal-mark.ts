@@ -30,6 +30,18 @@ export function markOf(generation: Generation, wallMs: number, isFinal: boolean)
   return { firstSequence, lastSequence, all, recent, wallMs, isFinal };
 }
 
+/** Stands for the mark of a journal whose writer has published none yet. */
+export function emptyMark(wallMs: number): JournalMark {
+  return {
+    firstSequence: 1,
+    lastSequence: 0,
+    all: noInstants(),
+    recent: noInstants(),
+    wallMs,
+    isFinal: false,
+  };
+}
+
 /** Describes a loss of a shared store. All processes give the loss of one `subject` the same record. */
 export function sharedLoss(subject: string, { minMs, maxMs }: Readonly<InstantRange>, wallMs: number): Loss {
   const iso = (ms: number): string => new Date(ms).toISOString();

@@ -5,7 +5,7 @@ import type { Generation } from "../head/generation.ts";
 import { recordOfSegment } from "../segments/segment-list.ts";
 import type { FollowedJournal } from "./followed-journal.ts";
 import { Follower, type FollowerDeps } from "./follower.ts";
-import { type JournalMark, journalName, markOf, writerOf } from "./journal-mark.ts";
+import { emptyMark, type JournalMark, journalName, markOf, writerOf } from "./journal-mark.ts";
 import type { MemberState, Roster } from "./membership.ts";
 import { Rounds } from "./rounds.ts";
 import type { Session } from "./session.ts";
@@ -75,7 +75,7 @@ export class Peers {
     const former = this.#predecessor;
     this.#isBehindPredecessor = former !== undefined && (await hasGoneBack(storage, storeId, former));
     this.#noteMarks([...(await storage.formerStates()).values()].map((text) => JSON.parse(text)));
-    if (former !== undefined) this.#noteMarks([former.state]);
+    for (const [name, mark] of former?.journals ?? []) this.follower.journals.get(name)?.noteMark(mark);
     await this.follower.catchUp();
   }
 
@@ -296,8 +296,9 @@ export class Peers {
     const state = this.state(true);
     await membership.leave(state);
     const journals = new Map<string, JournalMark>(Object.entries(state.marks));
-    for (const { name, generation } of this.follower.journals.values())
-      if (generation !== undefined) journals.set(name, markOf(generation, now(), false));
+    // This process may have read more than their writers have acknowledged, so only those can mark them.
+    for (const { name, mark } of this.follower.journals.values())
+      journals.set(name, mark ?? emptyMark(now()));
     return (
       this.#predecessor ?? {
         storeId,
@@ -306,6 +307,7 @@ export class Peers {
         cursor: log.newest,
         journals,
         segments: segments.all.map(recordOfSegment),
+        replaced: [...log.replaced.values()],
         deletedMs: deleter.deletedMs,
       }
     );

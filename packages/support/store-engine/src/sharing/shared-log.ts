@@ -2,6 +2,7 @@ import type { StoreError } from "@mon/store";
 import type { Operation } from "../database/database.ts";
 import { hostOfKey, space } from "../database/key.ts";
 import { jsonOfPayload, unseal } from "../database/record.ts";
+import type { Replaced } from "./shared-records.ts";
 import type { LogBreak, LogCursor, SharedStorage } from "./shared-storage.ts";
 
 /** For each journal, the position up to which a process had read or written it. */
@@ -39,6 +40,8 @@ export class SharedLog {
   batch = 0;
   /** See {@link Change.covered}. */
   covered: JournalPositions = {};
+  /** The `z` records that have been written since the store was opened and still exist, by key. */
+  readonly replaced: Map<string, Replaced> = new Map();
   readonly #deps: SharedLogDeps;
   #applied: LogCursor;
   /** The newest entry of this process. */
@@ -79,9 +82,18 @@ export class SharedLog {
       covered: hostIds.length > 0 ? this.covered : {},
     };
     const after = this.newest;
+    this.#noteReplaced(change);
     const entry = await storage.append({ memberId, after, batch, operations, text: JSON.stringify(change) });
     if (typeof entry === "string") throw fail(entry);
     if (entry.index > this.#written.index) this.#written = entry;
+  }
+
+  #noteReplaced({ records }: Change): void {
+    for (const [key, payload] of records) {
+      if (key.charCodeAt(0) !== space.replaced) continue;
+      if (payload === null) this.replaced.delete(key);
+      else this.replaced.set(key, payload as Replaced);
+    }
   }
 
   /** Passes on the changes that others have made before the call. One whose `apply` fails is passed again by the next call. */
@@ -94,7 +106,10 @@ export class SharedLog {
       for (const { index, id, text } of page.entries) {
         if (index === this.#written.index && id !== this.#written.id) throw fail("lost");
         const change: Change = JSON.parse(text);
-        if (change.author !== memberId) await apply(change);
+        if (change.author !== memberId) {
+          await apply(change);
+          this.#noteReplaced(change);
+        }
         this.#applied = { index, id };
       }
       ({ hasMore } = page);

@@ -27,9 +27,11 @@ export interface Predecessor {
   readonly state: MemberState;
   /** The newest entry of the log that it knew. */
   readonly cursor: LogCursor;
-  /** All unflushed journals, by name. */
+  /** The marks of all unflushed journals, by name. */
   readonly journals: ReadonlyMap<string, JournalMark>;
   readonly segments: readonly SegmentRecord[];
+  /** What its newest segments were made from. */
+  readonly replaced: readonly Replaced[];
   /** When the last delete that it knew was made. */
   readonly deletedMs: number;
 }
@@ -58,19 +60,21 @@ export async function hasGoneBack(
 
 /** Makes the store account for all that a predecessor knew. */
 export async function succeed(deps: SuccessionDeps, former: Predecessor, isBehind: boolean): Promise<void> {
-  const { database, noteUnreadable, exclusively } = deps;
+  const { database, follower, noteUnreadable, exclusively } = deps;
   const replaced = (): Promise<Map<string, Replaced>> =>
     namedRecords(database, space.replaced, noteUnreadable);
   // The adopter of a journal knows only the marks that its writer could still publish.
   const shortened = (all: ReadonlyMap<string, Replaced>): Loss[] =>
-    Object.entries(former.state.marks)
+    [...former.journals]
       .filter(([name, mark]) => (all.get(name)?.journal?.lastSequence ?? Number.NaN) < mark.lastSequence)
       .map(([name, mark]) => lossOfJournal(name, mark));
+  const ofJournals = (): Loss[] =>
+    [...former.journals.keys()].flatMap((name) => follower.journals.get(name)?.loss ?? []);
   if (!isBehind && shortened(await replaced()).every(isEmpty)) return;
   await exclusively(async () => {
     const all = await replaced();
     const lost = isBehind ? await relist(deps, former, all) : [];
-    await record(deps, [...shortened(all), ...lost]);
+    await record(deps, [...shortened(all), ...ofJournals(), ...lost]);
   });
 }
 
@@ -87,7 +91,16 @@ async function relist(
   const mayRelist = deleter.deletedMs <= former.deletedMs;
   const found: Segment[] = [];
   const lost = noInstants();
-  for (const record of former.segments.filter(({ name }) => !known.has(name))) {
+  const isKept = (name: string): boolean => {
+    if (known.has(name)) return true;
+    const sources = former.replaced.find(({ outputs }) => outputs.includes(name));
+    if (sources?.journal === undefined)
+      return sources?.segments.every(({ info }) => isKept(info.name)) ?? false;
+    const { journal } = sources;
+    const kept = follower.journals.get(journal.name) ?? replaced.get(journal.name)?.journal;
+    return kept !== undefined && kept.lastSequence >= journal.lastSequence;
+  };
+  for (const record of former.segments.filter(({ name }) => !isKept(name))) {
     if (mayRelist && (await storage.hasBlob(record.name, record.bytes))) {
       await storage.relistBlob(record.name, record.bytes);
       found.push(segments.fromRecord(record));
