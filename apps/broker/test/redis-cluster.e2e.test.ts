@@ -92,6 +92,7 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     }
     const metrics = await (await fetch(`${a.httpUrl}/metrics`)).text();
     expect(metricValue(metrics, "mon_forwarded_reports_total")).toBeGreaterThan(0);
+    expect((await a.admin.getRing({})).ring?.parameters?.shardByHost).toBe(true);
 
     const killed = c.kill();
     let taken = 0;

@@ -95,7 +95,7 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
   const preview = previewRing(ringOf(before), ringOf(after));
   const view = planView(preview);
   const { needs, problems } =
-    after.parameters.shardByHost === before.parameters.shardByHost
+    isStoreShared || after.parameters.shardByHost === before.parameters.shardByHost
       ? { needs: [], problems: [] }
       : checkSpace(await admin.listStoreSizes({}, call), preview, before.parameters.replicationFactor);
   const caveats =
@@ -213,11 +213,6 @@ function ringWith(
   { copies, members, shardByHost = before.parameters.shardByHost ?? false }: Settings,
   isStoreShared: boolean,
 ): ClusterRing {
-  if (isStoreShared && shardByHost)
-    throw new MonctlError(
-      "MONCTL_CONFLICT",
-      "--shard-by host is only for embedded stores: brokers that share a Redis already divide queries",
-    );
   const changed = new Map(before.members.map((member) => [member.id, member]));
   for (const { nodeId, ...settings } of members) {
     const member = changed.get(nodeId);

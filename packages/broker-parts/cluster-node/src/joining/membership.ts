@@ -104,7 +104,7 @@ export class Membership {
     const { config, configuredRing, identity, scope, facts, log, propose, logger } = this.#deps;
     const { copies: replicationFactor, shardBucketMs } = config.cluster;
     const { clusterId } = identity.identity;
-    const shardByHost = scope === "local" && configuredRing.shardBucketMs === undefined;
+    const shardByHost = configuredRing.shardBucketMs === undefined;
     const zoneQuorum = scope === "local";
     await log.leaderKnown;
     if (this.#state.clusterId === "") {

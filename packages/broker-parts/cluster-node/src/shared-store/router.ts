@@ -30,7 +30,7 @@ const retryDelayMs = 1_000;
 const checkMs = 100;
 
 /**
- * Chooses the broker that writes a report to a shared store. That is the owner of its bucket or, while the owner is unreachable,
+ * Chooses the broker that writes a report to a shared store. That is the owner of its host or, while the owner is unreachable,
  * is impaired or cannot write, the next broker of its preference list. If that broker times out or stalls, this broker writes the report
  * itself. Writes are blind (R27), so it is harmless if two brokers both act as the owner.
  */

@@ -133,10 +133,10 @@ function setRing(
   state: ClusterState,
   { copies, members, shardByHost, zoneQuorum, atMs }: CommandOf<"setRing">,
 ): ClusterState {
-  if (shardByHost && state.scope === "shared")
+  if (shardByHost && state.scope === "shared" && agreedCommandVersion(state) < safeDefaultsSince)
     throw new ClusterRefusal(
       "CLUSTER_MALFORMED",
-      "brokers that share a store need no sharding by host: each of them can read every host",
+      "brokers that share a store can shard by host only when all of them are upgraded",
     );
   if (zoneQuorum && state.scope === "shared")
     throw new ClusterRefusal(

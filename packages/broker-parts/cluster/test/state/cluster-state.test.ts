@@ -4,7 +4,9 @@ import { describe, expect, it } from "vitest";
 import { ClusterFsm } from "../../src/state/cluster-fsm.ts";
 import type { ClusterState } from "../../src/state/cluster-state.ts";
 import { type ClusterCommand, encodeCommand } from "../../src/state/command.ts";
+import { safeDefaultsSince } from "../../src/state/command-version.ts";
 import type { MemberFacts } from "../../src/state/member.ts";
+import { announcedVersion } from "../../src/state/version.ts";
 
 const parameters = {
   vnodes: 150,
@@ -417,4 +419,16 @@ describe("after any commands", () => {
       { numRuns: 200 },
     );
   });
+});
+
+it("brokers that share a store switch to sharding by host at once, when all are upgraded", () => {
+  const cluster = new Cluster("shared", "ab");
+  const change = { kind: "setRing", shardByHost: true, members: [] } as const;
+  const version = announcedVersion("0.2.0", safeDefaultsSince);
+  for (const nodeId of "ab") cluster.do({ kind: "update", member: facts(nodeId, { version }) });
+  cluster.do({ kind: "raiseCommandVersion", version: safeDefaultsSince - 1 });
+  expect(cluster.do(change)).toBe("CLUSTER_MALFORMED");
+  cluster.do({ kind: "raiseCommandVersion", version: safeDefaultsSince });
+  expect(cluster.do(change)).toBe("ok");
+  expect(cluster.state.ring.parameters.shardByHost).toBe(true);
 });

@@ -76,7 +76,7 @@ export const clusterKeys: Keys<BrokerConfig["cluster"]> = {
     default: hour,
     restart: true,
     description:
-      "How long a host's reports go to the same owner: whole hours, or 1 ms with Redis. It is read when the cluster is formed. With embedded stores, a host stays with its owners unless this key is set.",
+      "How long a host's reports go to the same owner: whole hours, or 1 ms with Redis. It is read when the cluster is formed. A host stays with its owners unless this key is set.",
   }),
   replaceAfterMs: key(duration({ min: 0, max: 7 * day }), {
     default: 10 * minute,

@@ -280,7 +280,7 @@ export type SetRingRequest = Message<"mon.v1.SetRingRequest"> & {
   members: RingMemberSettings[];
 
   /**
-   * Whether hosts stay with their owners. It applies only where brokers have stores of their own.
+   * Whether hosts stay with their owners.
    *
    * @generated from field: optional bool shard_by_host = 3;
    */
