@@ -1,5 +1,5 @@
 import { isSameSeries } from "../chunk/series-list.ts";
-import { type Series, seriesKey } from "../sample/sample.ts";
+import { isQuotedName, type Series, seriesKey } from "../sample/sample.ts";
 
 type Named = Pick<Series, "name" | "labels">;
 
@@ -8,7 +8,8 @@ const backslash = 0x5c;
 
 /** Whether the {@link seriesKey} of `a` sorts before that of `b`. It rarely has to build the keys. */
 export function isKeyBefore(a: Named, b: Named): boolean {
-  if (a.name !== b.name) return keyStartOf(a) < keyStartOf(b);
+  if (a.name !== b.name)
+    return decideByName(a.name, b.name) ? a.name < b.name : keyStartOf(a) < keyStartOf(b);
   for (let i = 0; i < a.labels.length && i < b.labels.length; i++) {
     const { name, value } = a.labels[i]!;
     const other = b.labels[i]!;
@@ -41,6 +42,11 @@ export function unionByKey<T extends Series>(
     else union.push(isKeyBefore(a[i]!, b[j]!) ? a[i++]! : b[j++]!);
   }
   return union.concat(a.slice(i), b.slice(j));
+}
+
+/** Whether two different names sort as their keys do: neither is quoted, nor the beginning of the other. */
+function decideByName(a: string, b: string): boolean {
+  return !isQuotedName(a) && !isQuotedName(b) && !a.startsWith(b) && !b.startsWith(a);
 }
 
 function keyStartOf({ name, labels }: Named): string {

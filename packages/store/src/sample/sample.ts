@@ -52,8 +52,13 @@ export function seriesKey(series: Pick<Series, "name" | "labels">): string {
   return `${key}}`;
 }
 
+/** Whether a {@link seriesKey} has a name in quotes. */
+export function isQuotedName(name: string): boolean {
+  return /["={]/.test(name);
+}
+
 function named(text: string): string {
-  return /["={]/.test(text) ? JSON.stringify(text) : text;
+  return isQuotedName(text) ? JSON.stringify(text) : text;
 }
 
 /** Matches strings that JSON does not escape: ASCII without quotes, backslashes and control characters. */

@@ -170,12 +170,9 @@ export class SegmentSearch {
     const { file } = segment;
     const hours = hoursOfAnyHost(segment.info, this.#range);
     const isHidden = segment.tombstones.length > 0 || segment.expiry !== undefined;
+    const takesAll = this.#filter.takesAllShapes && this.#values === undefined && !isHidden;
     const skipsShapes =
-      this.#isForTargets &&
-      this.#filter.takesAllShapes &&
-      "labels" in directory &&
-      directory.labels !== undefined &&
-      !isHidden;
+      this.#isForTargets && takesAll && "labels" in directory && directory.labels !== undefined;
     for (let begin = 0, next = 0; begin < spans.length; begin = next) {
       next = endOfBatch(spans, begin);
       const some = spans.slice(begin, next);
@@ -192,9 +189,16 @@ export class SegmentSearch {
           const end = group.firstExtentFrom(index, targets.end);
           let from = group.firstExtentFrom(index, targets.first);
           while (from < end && !this.#mayWant(group, from, hours, targets)) from++;
-          const shape = from >= end ? undefined : skipsShapes ? anyShape : this.#wantedShape(group, index);
+          const shape = from >= end ? undefined : takesAll ? anyShape : this.#wantedShape(group, index);
           for (; shape !== undefined && from < end; from += extentsAtOnce) {
-            const work = this.#addExtents(group, shape, from, Math.min(from + extentsAtOnce, end), targets);
+            const work = this.#addExtents(
+              group,
+              index,
+              shape,
+              from,
+              Math.min(from + extentsAtOnce, end),
+              targets,
+            );
             if (this.#pace.isSpent(work)) await this.#pace.breathe();
           }
         }
@@ -269,7 +273,14 @@ export class SegmentSearch {
   }
 
   /** Adds those of a shape's extents in [`first`, `end`) whose targets are wanted. @returns the work that it took */
-  #addExtents(group: Group, part: Shape, first: number, end: number, targets: WantedTargets): number {
+  #addExtents(
+    group: Group,
+    shapeIndex: number,
+    part: Shape,
+    first: number,
+    end: number,
+    targets: WantedTargets,
+  ): number {
     const known = this.#found.extents.size;
     const { rows } = targets;
     const { tombstones, expiry } = targets.segment;
@@ -295,7 +306,7 @@ export class SegmentSearch {
       }
       this.#found.add(number);
       if (this.#isForTargets) continue;
-      if (shape < 0) shape = this.#found.shapes.numberOf(part);
+      if (shape < 0) shape = this.#found.shapes.numberIn(group.shapes, shapeIndex);
       this.#found.extents.add({
         place: rows[at + column.place]!,
         group,

@@ -13,6 +13,12 @@ const ofTarget = -1;
 let tuple = new Uint32Array(64);
 let tupleView = new DataView(tuple.buffer);
 
+function reserveTuple(length: number): void {
+  if (length <= tuple.length) return;
+  tuple = new Uint32Array(2 * length);
+  tupleView = new DataView(tuple.buffer);
+}
+
 /** Numbers shapes from 0, in the order in which they are first seen. It keeps each label once, and builds no keys. */
 export class ShapeNumbers implements LabelSource {
   /** The distinct labels and metric names, by their number. */
@@ -25,22 +31,22 @@ export class ShapeNumbers implements LabelSource {
   readonly #lastLabels: Label[] = [];
   readonly #lastNumbers: number[] = [];
   readonly #recent = new Map<number, Shape>();
+  /** The source of the last list, and for each of its labels the number in here plus 1, or 0. */
+  #source: LabelSource | undefined;
+  #ofSource = new Int32Array(0);
 
   get size(): number {
     return this.#tuples.size;
   }
 
   get memoryBytes(): number {
-    return this.#tuples.memoryBytes + labelBytes * this.labels.length;
+    return this.#tuples.memoryBytes + this.#ofSource.byteLength + labelBytes * this.labels.length;
   }
 
   /** Returns the number of a shape. It ignores the labels of targets, so a whole series may be given. */
   numberOf({ name, labels }: Shape): number {
-    if (labels.length >= tuple.length) {
-      tuple = new Uint32Array(2 * labels.length);
-      tupleView = new DataView(tuple.buffer);
-    }
-    tuple[0] = this.#names.get(name) ?? this.#add(this.#names, { name: "__name__", value: name });
+    reserveTuple(labels.length + 1);
+    tuple[0] = this.#nameNumber(name);
     let length = 1;
     for (let i = 0; i < labels.length; i++) {
       const label = labels[i]!;
@@ -49,6 +55,28 @@ export class ShapeNumbers implements LabelSource {
         this.#lastNumbers[i] = this.#labelNumber(label);
       }
       if (this.#lastNumbers[i] !== ofTarget) tuple[length++] = this.#lastNumbers[i]!;
+    }
+    return this.#tuples.numberOf(tupleView, 0, 4 * length);
+  }
+
+  /** As {@link numberOf}, for a shape of a segment. The long labels of a pod recur in dozens of shapes, and are looked up once. */
+  numberIn({ labels: source, numbers, starts }: ShapeList, index: number): number {
+    if (source !== this.#source) {
+      this.#source = source;
+      this.#ofSource = new Int32Array(0);
+    }
+    const first = starts[index]!;
+    const length = starts[index + 1]! - first;
+    reserveTuple(length);
+    for (let i = 0; i < length; i++) {
+      const own = numbers[first + i]!;
+      if (own >= this.#ofSource.length)
+        this.#ofSource = new Int32Array(this.#ofSource.buffer.transfer(8 * own + 64));
+      if (this.#ofSource[own] === 0) {
+        const label = source.labelAt(own);
+        this.#ofSource[own] = 1 + (i === 0 ? this.#nameNumber(label.value) : this.#labelNumber(label));
+      }
+      tuple[i] = this.#ofSource[own]! - 1;
     }
     return this.#tuples.numberOf(tupleView, 0, 4 * length);
   }
@@ -84,6 +112,10 @@ export class ShapeNumbers implements LabelSource {
   list(): ShapeList {
     const starts = new Uint32Array(this.size + 1).map((_, number) => this.#tuples.startOf(number) / 4);
     return new ShapeList(this, new Uint32Array(this.#tuples.bytes.buffer, 0, starts[this.size]), starts);
+  }
+
+  #nameNumber(name: string): number {
+    return this.#names.get(name) ?? this.#add(this.#names, { name: "__name__", value: name });
   }
 
   #labelNumber(label: Label): number {
