@@ -66,12 +66,15 @@ export async function timeSteps({ data, brokers: count, installed, only, onTimin
     return reporting;
   });
   await delay(settleMs);
+  const { hosts }: { hosts: { hostId: string }[] } = JSON.parse(
+    await request("GET", `${httpUrl}/api/v1/hosts`),
+  );
   const subject: Subject = {
     ...data,
     httpUrl,
     grpcUrl: `http://127.0.0.1:${brokers[0]!.grpcPort}`,
     isCluster: count > 1,
-    host: JSON.parse(await request("GET", `${httpUrl}/api/v1/hosts`)).hosts[0].hostId,
+    host: hosts.find(({ hostId }) => !hostId.startsWith("broker-"))!.hostId,
     installed,
     folder: temp.path,
   };
