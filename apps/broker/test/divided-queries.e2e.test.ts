@@ -178,4 +178,39 @@ describe.each(["embedded", "redis"])("three brokers with the store %s", (store) 
     await cluster.settled(ids);
     await expectEqualResults("b");
   });
+
+  it.runIf(store === "embedded")(
+    "list and count many series as a standalone broker does, also while one is dead",
+    async () => {
+      const podsOf = (first: number, count: number) =>
+        Array.from(
+          { length: count },
+          (_, i): SentSeries => ({
+            labels: { __name__: `pod_${i % 7}`, instance: `node-${i % 12}:80`, pod: `pod-${first + i}` },
+            samples: [[endMs, 1]],
+          }),
+        );
+      const countsOf = async ({ httpUrl, query }: BrokerProcess) => {
+        const get = async (path: string, init?: RequestInit) =>
+          JSON.parse(await (await fetch(`${httpUrl}/${path}`, init)).text());
+        const isOfPods = ({ name }: { name: string }) => name.startsWith("pod_");
+        const call = { method: "POST", headers: { "content-type": "application/json" }, body: "{}" };
+        const { largest } = (await get("mon.v1.UsageService/GetUsage", call)).metrics;
+        return [
+          (await query.listMetrics({})).metrics.filter(isOfPods),
+          (await get("api/v1/status/tsdb")).data.seriesCountByMetricName.filter(isOfPods),
+          largest.filter(isOfPods).map(({ name, series }: Record<string, unknown>) => [name, series]),
+        ];
+      };
+      const writeAndCompare = async (series: SentSeries[]) => {
+        await Promise.all([alone, cluster.broker("a")].map((broker) => write(broker, series)));
+        const expected = await countsOf(alone);
+        expect(expected.map(({ length }) => length)).toEqual([7, 7, 7]);
+        expect(await countsOf(cluster.broker("c"))).toEqual(expected);
+      };
+      await writeAndCompare(podsOf(0, 48_000));
+      await cluster.broker("b").kill();
+      await writeAndCompare(podsOf(48_000, 5));
+    },
+  );
 });

@@ -282,6 +282,7 @@ describe("services", () => {
       "mon.v1.ReplicaService/ListLosses unary",
       "mon.v1.ReplicaService/ListPartitions unary",
       "mon.v1.ReplicaService/ListReplicaHosts unary",
+      "mon.v1.ReplicaService/ListReplicaMetrics unary",
       "mon.v1.ReplicaService/ListSeries server_streaming",
       "mon.v1.ReplicaService/PullParts unary",
       "mon.v1.ReplicaService/ReadReplicas bidi_streaming",

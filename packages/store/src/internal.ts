@@ -35,7 +35,7 @@ export { countHost, countLabels } from "./catalogue/label-counts.ts";
 export { listTargetsInMemory, listValuesInMemory } from "./catalogue/label-lists.ts";
 export { LabelTally } from "./catalogue/label-tally.ts";
 export { listMetricsInTurns } from "./catalogue/metric-list.ts";
-export { MetricTally } from "./catalogue/metric-tally.ts";
+export { MetricTally, sumOfMetrics } from "./catalogue/metric-tally.ts";
 export { countOf as countOfPostings, itemsOf } from "./catalogue/postings.ts";
 export { type RetiredOutline, RetiredSeries, type RetirementAges } from "./catalogue/retired-series.ts";
 export { selectSeriesInTurns } from "./catalogue/selection.ts";
@@ -152,7 +152,9 @@ export { ColumnBuilder } from "./read/columns.ts";
 export { HeldMemory } from "./read/held-memory.ts";
 export {
   type ChecksumRequest,
+  type HostDivision,
   type HostShare,
+  hostsToList,
   type RangeSelection,
   type ShareCopy,
   unknownChecksum,

@@ -1,6 +1,7 @@
 import type { HostEntry, SeriesSelector, TimeRange } from "@mon/store";
 import type {
   ChangeLog,
+  HostDivision,
   HostShare,
   HostsRequest,
   Inventory,
@@ -32,6 +33,8 @@ export interface QueryView extends Querier, Inventory, QueryShortcuts {
     selections: readonly RangeSelection[],
     signal: AbortSignal,
   ): Promise<readonly HostShare[] | undefined>;
+  /** Says which brokers have to list the hosts of a selection. Returns undefined if all do. Only the view of a cluster has it. */
+  divide?(selector: SeriesSelector): Promise<HostDivision | undefined>;
   /** The ids of the recorded losses. A result that was cached with other losses may lack a warning. */
   readonly lossIds: readonly string[];
   /** Adds the recorded losses of a range to `missing`, for a reader that takes its samples from `latest`. */

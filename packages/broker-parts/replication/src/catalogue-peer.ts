@@ -1,4 +1,4 @@
-import type { HostEntry, HostLatest, HostSeries, Matcher, SeriesSelector } from "@mon/store";
+import type { HostEntry, HostLatest, HostSeries, Matcher, MetricEntry, SeriesSelector } from "@mon/store";
 import type { HostsRequest, LatestControl } from "@mon/store/internal";
 import type { OfEpoch, PeerReply } from "./peer.ts";
 
@@ -41,6 +41,7 @@ export interface HostPage {
 export interface CataloguePeer {
   /** Streams the series host by host, in order of host id. The iteration throws if the stream fails. */
   series(request: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>>;
+  metrics(request: Pick<PeerSeriesRequest, "epoch" | "selector">): Promise<PeerReply<readonly MetricEntry[]>>;
   latest(request: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>>;
   hosts(request: PeerHostsRequest): Promise<PeerReply<HostPage>>;
 }

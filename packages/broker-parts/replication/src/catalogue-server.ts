@@ -51,6 +51,14 @@ export class CatalogueServer implements CataloguePeer {
     });
   }
 
+  metrics({
+    epoch,
+    selector,
+  }: Pick<PeerSeriesRequest, "epoch" | "selector">): Promise<PeerReply<readonly MetricEntry[]>> {
+    const { server, store } = this.#deps;
+    return server.answer(epoch, () => store.metrics(selector));
+  }
+
   latest({
     epoch,
     hostIds,

@@ -1,5 +1,6 @@
 import { fragmentFromSamples, Kind } from "@mon/store";
-import { expect, it } from "vitest";
+import type { HostDivision } from "@mon/store/internal";
+import { describe, expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { LoopClock } from "../../../../tools/harness/loop-clock.ts";
 import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
@@ -25,7 +26,11 @@ function report(hostId: string, timestampMs: number, values: Record<string, numb
 }
 
 /** Creates brokers that hold the given reports, and a reader for them. */
-async function members(has: Record<string, ReturnType<typeof report>[]>, rings: Rings) {
+async function members(
+  has: Record<string, ReturnType<typeof report>[]>,
+  rings: Rings,
+  division?: HostDivision,
+) {
   const peers = new Map<string, CataloguePeer>();
   for (const [nodeId, fragments] of Object.entries(has)) {
     const store = new MemoryReplicaStore();
@@ -38,7 +43,12 @@ async function members(has: Record<string, ReturnType<typeof report>[]>, rings: 
   const missing: string[] = [];
   const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
   const book = new RingView(rings);
-  const catalogue = new UnionCatalogue({ book, peers: (id) => peers.get(id)!, clock });
+  const catalogue = new UnionCatalogue({
+    book,
+    peers: (id) => peers.get(id)!,
+    clock,
+    divide: async () => division,
+  });
   return { peers, catalogue, missing, complain, book };
 }
 
@@ -234,4 +244,64 @@ it("fails with the refusal of its memory, instead of giving a partial result", a
   await expect(catalogue.latest(["web-1"], complain, [], undefined, { hold })).rejects.toBe(refusal);
   await expect(collect(catalogue.series({ memory: { hold, release() {} } }, complain))).rejects.toBe(refusal);
   expect(missing).toEqual([]);
+});
+
+describe("with a division of the hosts", () => {
+  const copies = {
+    a: [report("web-1", atMs, { up: 1, load: 1 }), report("web-2", atMs, { up: 1 })],
+    b: [report("web-1", atMs, { up: 1, load: 1 }), report("web-3", atMs, { up: 1 })],
+    c: [report("web-2", atMs, { down: 1 }), report("web-3", atMs, { up: 1 })],
+  };
+  const byMember = new Map([
+    ["a", ["web-1"]],
+    ["c", ["web-3"]],
+  ]);
+  const division = { epoch: abc.ring.epoch, byMember, differing: ["web-2"] };
+
+  async function expectAllSeries({ catalogue, missing, complain }: Awaited<ReturnType<typeof members>>) {
+    const hosts = await collect(catalogue.series({}, complain));
+    expect(hosts.map(({ hostId, series }) => [hostId, ...series.map(({ name }) => name)].join(" "))).toEqual([
+      "web-1 load up",
+      "web-2 down up",
+      "web-3 up",
+    ]);
+    const metrics = await catalogue.metrics({}, complain);
+    expect(metrics.map(({ name, series }) => `${name} ${series}`)).toEqual(["down 1", "load 1", "up 3"]);
+    expect(missing).toEqual([]);
+  }
+
+  it("reads one copy of each host, and all copies that differ", async () => {
+    const cluster = await members(copies, abc, division);
+    const lists = [..."abc"].map((nodeId) => vi.spyOn(cluster.peers.get(nodeId)!, "series"));
+    await expectAllSeries(cluster);
+    expect(lists.map(({ mock }) => mock.calls.map(([{ selector }]) => selector.hostIds?.join()))).toEqual([
+      ["web-1,web-2", "web-2"],
+      ["web-2", "web-2"],
+      ["web-2,web-3", "web-2"],
+    ]);
+  });
+
+  it("R23: reads the other copies if a member fails after some hosts, or cannot count metrics", async () => {
+    const cluster = await members({ ...copies, b: [...copies.b, ...copies.c] }, abc, division);
+    const peer = cluster.peers.get("c")!;
+    const many = Array.from({ length: 1_000 }, () => ({ name: "down", labels: [], kind: Kind.gauge }));
+    async function* breaking() {
+      yield { hostId: "web-0", series: many };
+      throw new Error("gone");
+    }
+    vi.spyOn(peer, "metrics").mockRejectedValue(new Error("unimplemented"));
+    vi.spyOn(peer, "series").mockResolvedValueOnce({
+      status: "ok",
+      epoch: division.epoch,
+      value: breaking(),
+    });
+    const hosts = await collect(cluster.catalogue.series({}, cluster.complain));
+    expect(hosts.map(({ hostId }) => hostId)).toEqual(["web-0", "web-1", "web-2", "web-3"]);
+    await expectAllSeries(cluster);
+  });
+
+  it("R22: ignores a division of an earlier epoch", async () => {
+    const outdated = { epoch: division.epoch - 1, byMember: new Map([["a", ["web-3"]]]), differing: [] };
+    await expectAllSeries(await members(copies, abc, outdated));
+  });
 });

@@ -133,6 +133,19 @@ export class MetricTally {
   }
 }
 
+/** Adds up the entries that have the same name, and sorts the result by name. */
+export function sumOfMetrics(entries: readonly MetricEntry[]): MetricEntry[] {
+  const byName = Map.groupBy(entries, ({ name }) => name);
+  return [...byName.keys()].sort().map((name) =>
+    byName.get(name)!.reduce((a, b) => ({
+      name,
+      kind: Math.min(a.kind, b.kind) as Kind,
+      series: a.series + b.series,
+      labelNames: [...new Set([...a.labelNames, ...b.labelNames])].sort(),
+    })),
+  );
+}
+
 function keyOf({ kind, labels }: Series): string {
   return JSON.stringify([kind, ...labels.map((label) => label.name)]);
 }

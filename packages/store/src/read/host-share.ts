@@ -30,6 +30,21 @@ export interface ShareCopy {
   readonly differing: TimeRange | undefined;
 }
 
+/** Says from which brokers the selected hosts have to be listed. */
+export interface HostDivision {
+  /** The epoch under which the copies were compared. */
+  readonly epoch: number;
+  /** The hosts of which a member has a complete copy. No host is in two lists. */
+  readonly byMember: ReadonlyMap<string, readonly string[]>;
+  /** The hosts whose copies differ, and all have to be read. */
+  readonly differing: readonly string[];
+}
+
+/** Returns the sorted ids of the hosts that a member has to list. */
+export function hostsToList({ byMember, differing }: HostDivision, nodeId: string): string[] {
+  return [...(byMember.get(nodeId) ?? []), ...differing].sort();
+}
+
 /** Requests checksums by which two stores can compare many partitions at once. */
 export interface ChecksumRequest {
   readonly hostIds: readonly string[];

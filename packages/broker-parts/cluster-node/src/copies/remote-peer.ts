@@ -27,7 +27,7 @@ import type {
   WriteRequest,
 } from "@mon/replication";
 import { matcherMessages } from "@mon/rpc";
-import type { HostLatest, HostSeries, TimeRange, WriteFate } from "@mon/store";
+import type { HostLatest, HostSeries, MetricEntry, SeriesSelector, TimeRange, WriteFate } from "@mon/store";
 import { HeldMemory } from "@mon/store/internal";
 import { refusalOf } from "../peers/flush-stream.ts";
 import { sizeOf } from "../peers/fragment-messages.ts";
@@ -144,13 +144,10 @@ export class RemotePeer implements Peer, CataloguePeer {
     acceptsTargets = false,
     acceptsValuesOf = "",
   }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
-    const { hostIds = [], matchers, range, signal } = selector;
+    const { signal } = selector;
     const responses = this.#client.listSeries(
       {
-        caller: this.#caller(epoch),
-        hosts: [...hostIds],
-        matchers: matcherMessages(matchers),
-        ...(range !== undefined && { startMs: BigInt(range.startMs), endMs: BigInt(range.endMs) }),
+        ...this.#selectorMessage(epoch, selector),
         acceptsPacked: true,
         acceptsTargets,
         acceptsValuesOf,
@@ -186,6 +183,29 @@ export class RemotePeer implements Peer, CataloguePeer {
       }
     };
     return replyOf(status, hosts);
+  }
+
+  async metrics({
+    epoch,
+    selector,
+  }: Pick<PeerSeriesRequest, "epoch" | "selector">): Promise<PeerReply<readonly MetricEntry[]>> {
+    const { signal } = selector;
+    const { status, metrics } = await this.#client.listReplicaMetrics(
+      this.#selectorMessage(epoch, selector),
+      {
+        timeoutMs: listTimeoutMs,
+        ...(signal !== undefined && { signal }),
+      },
+    );
+    return replyOf(status, () =>
+      // Kinds are numbered as on the wire; one of a newer version is kept as it is.
+      metrics.map(({ name, kind, series, labelNames }) => ({
+        name,
+        kind: kind as MetricEntry["kind"],
+        series,
+        labelNames,
+      })),
+    );
   }
 
   latest({
@@ -240,6 +260,15 @@ export class RemotePeer implements Peer, CataloguePeer {
       { timeoutMs },
     );
     return replyOf(status, () => undefined);
+  }
+
+  #selectorMessage(epoch: number, { hostIds = [], matchers, range }: SeriesSelector) {
+    return {
+      caller: this.#caller(epoch),
+      hosts: [...hostIds],
+      matchers: matcherMessages(matchers),
+      ...(range !== undefined && { startMs: BigInt(range.startMs), endMs: BigInt(range.endMs) }),
+    };
   }
 
   #partsMessage({ epoch, parts, bytesMax }: PartsRequest) {

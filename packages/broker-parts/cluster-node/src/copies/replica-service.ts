@@ -3,6 +3,8 @@ import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@conn
 import type { ByteBudget } from "@mon/intake";
 import type {
   GetReceiptsRequest,
+  ListReplicaMetricsRequest,
+  ListSeriesRequest,
   PullPartsRequest,
   ReplicaCaller,
   ReplicaService,
@@ -11,7 +13,7 @@ import type {
 } from "@mon/proto/internal";
 import type { CatalogueServer, CopyShares, PartsRequest, Receipt, ReplicaServer } from "@mon/replication";
 import { matchersOf } from "@mon/rpc";
-import type { Fragment } from "@mon/store";
+import type { Fragment, SeriesSelector } from "@mon/store";
 import type { CompleteStore, DictionaryStore, OpenAccount, Piece } from "@mon/store/internal";
 import { conflictCheckOf, fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
 import { ReceivedSlots } from "../peers/received-slots.ts";
@@ -130,19 +132,15 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
     },
 
     async *listSeries(request, context) {
-      const { caller, hosts, matchers, startMs, endMs, acceptsTargets, acceptsValuesOf } = request;
+      const { caller, acceptsTargets, acceptsValuesOf } = request;
       const epoch = epochOf(caller, gate, context);
       const reply = await catalogue.series({
         epoch,
         acceptsTargets,
         ...(acceptsValuesOf !== "" && { acceptsValuesOf }),
         selector: {
-          ...(hosts.length > 0 && { hostIds: hosts }),
-          matchers: matchersOf(matchers),
-          signal: context.signal,
+          ...selectorOf(request, context.signal),
           ...(request.acceptsLabelNames && { isForLabelNames: true }),
-          ...(startMs !== undefined &&
-            endMs !== undefined && { range: { startMs: Number(startMs), endMs: Number(endMs) } }),
         },
       });
       yield { status: statusMessage(reply) };
@@ -151,6 +149,16 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       for await (const { hostId, series } of reply.value)
         for (const packed of packer.addSeries(hostId, series)) yield { packed };
       yield { packed: packer.take() };
+    },
+
+    async listReplicaMetrics(request, context) {
+      const epoch = epochOf(request.caller, gate, context);
+      const reply = await catalogue.metrics({ epoch, selector: selectorOf(request, context.signal) });
+      const metrics = reply.status === "ok" ? reply.value : [];
+      return {
+        status: statusMessage(reply),
+        metrics: metrics.map((metric) => ({ ...metric, labelNames: [...metric.labelNames] })),
+      };
     },
 
     async *getLatest({ caller, hosts, matchers, sinceMs, acceptsPacked }, context) {
@@ -271,6 +279,19 @@ async function withRoom<Value>(
   } finally {
     budget.release(size);
   }
+}
+
+function selectorOf(
+  { hosts, matchers, startMs, endMs }: ListSeriesRequest | ListReplicaMetricsRequest,
+  signal: AbortSignal,
+): SeriesSelector {
+  return {
+    ...(hosts.length > 0 && { hostIds: hosts }),
+    matchers: matchersOf(matchers),
+    signal,
+    ...(startMs !== undefined &&
+      endMs !== undefined && { range: { startMs: Number(startMs), endMs: Number(endMs) } }),
+  };
 }
 
 function partsRequestOf(

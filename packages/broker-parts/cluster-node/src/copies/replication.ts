@@ -31,8 +31,9 @@ import {
 } from "@mon/replication";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring } from "@mon/runtime";
+import type { SeriesSelector } from "@mon/store";
 import { blockMs, type Deletion, type Fragment, StoreError, type WriteFate } from "@mon/store";
-import type { CompleteStore, HostShare } from "@mon/store/internal";
+import type { CompleteStore, HostDivision, HostShare } from "@mon/store/internal";
 import {
   copyColumns,
   hasDictionaries,
@@ -52,6 +53,7 @@ import { WatchUnion } from "../watches/watch-union.ts";
 import { type ChangeMark, ChangeMirror, type Changes, changesSince, logIdOf } from "./change-mirror.ts";
 import { ClusterRings, type RingSource } from "./cluster-rings.ts";
 import { CopyUpkeep } from "./copy-upkeep.ts";
+import { isWorthDividing } from "./list-division.ts";
 import { RemotePeer } from "./remote-peer.ts";
 import { copyProgressMessage } from "./replica-messages.ts";
 import { type CopyReceiver, createReplicaService } from "./replica-service.ts";
@@ -225,6 +227,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     );
     this.#catalogue = new UnionCatalogue({
       lostCopyOf: (nodeId, extent) => lostCopyIn(this.#deps.losses.ledger.open, nodeId, extent),
+      divide: (selector) => this.#divide(selector),
       isWorking: (id) => id === nodeId || cluster.peers.isHeard(id),
       nextQueryTurn,
       book,
@@ -341,6 +344,11 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return this.#rings.view.deletedEpoch;
   }
 
+  async #divide(selector: SeriesSelector): Promise<HostDivision | undefined> {
+    const isWorth = this.#rings.isCurrent && (await isWorthDividing(selector, this.#deps.store));
+    return isWorth ? await this.#shares.divide(selector) : undefined;
+  }
+
   view(): QueryView {
     const { cluster, knownNow } = this.#deps;
     const { view } = this.#rings;
@@ -367,6 +375,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         },
       ),
       catalogue: this.#catalogue,
+      divide: (selector) => this.#divide(selector),
       shares: new JoinedPlans((selections, signal) => this.#shares.plan(selections, signal), nextTurn),
       changes: (signal) =>
         this.#changes.refresh({ epoch: view.epoch, ...view.topology.allHolders() }, (id, mark) =>

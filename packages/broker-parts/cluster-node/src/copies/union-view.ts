@@ -13,6 +13,7 @@ import type {
 } from "@mon/store";
 import type {
   ChangeLog,
+  HostDivision,
   HostShare,
   HostsRequest,
   LatestControl,
@@ -28,6 +29,7 @@ export interface UnionViewDeps {
   /** Limits the memory of the reads that bring no account of their own. */
   readonly openAccount?: OpenAccount | undefined;
   readonly shares: Pick<CopyShares, "plan">;
+  readonly divide: CopyShares["divide"];
   /** The changes of all members' stores; undefined when one does not answer. */
   readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
   /** Waits a limited time for a delete that this broker is applying. The other members apply it at the same time. */
@@ -113,22 +115,15 @@ export class UnionView extends BaseView implements QueryView {
     return this.#deps.catalogue.hosts(request, this.#complain);
   }
 
-  /** Derives the metrics from the merged series of all members, so that each series is counted once. */
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
-    const counts = new Map<string, { kind: MetricEntry["kind"]; series: number; labelNames: Set<string> }>();
-    for await (const { series } of this.series(selector)) {
-      for (const { name, kind, labels } of series) {
-        const known = counts.get(name) ?? { kind, series: 0, labelNames: new Set<string>() };
-        counts.set(name, known);
-        known.series++;
-        if (kind < known.kind) known.kind = kind;
-        for (const label of labels) known.labelNames.add(label.name);
-      }
-    }
-    return [...counts.keys()].sort().map((name) => {
-      const { kind, series, labelNames } = counts.get(name)!;
-      return { name, kind, series, labelNames: [...labelNames].sort() };
-    });
+    await this.#begin();
+    using memory = selector.memory === undefined ? this.#deps.openAccount?.() : undefined;
+    return await this.#deps.catalogue.metrics({ ...selector, ...(memory && { memory }) }, this.#complain);
+  }
+
+  async divide(selector: SeriesSelector): Promise<HostDivision | undefined> {
+    await this.#begin();
+    return await this.#deps.divide(selector);
   }
 
   async #begin(): Promise<void> {

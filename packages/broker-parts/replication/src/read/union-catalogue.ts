@@ -5,17 +5,22 @@ import {
   type HostLatest,
   type HostSeries,
   type Matcher,
+  type MetricEntry,
   type Series,
   type SeriesSelector,
 } from "@mon/store";
 import {
   allTime,
+  type HostDivision,
   type HostsRequest,
+  hostsToList,
   isKeyBefore,
   type LatestControl,
   type LatestSample,
   type LossExtent,
+  MetricTally,
   type SeriesTarget,
+  sumOfMetrics,
   textOf,
   unionByKey,
 } from "@mon/store/internal";
@@ -36,6 +41,8 @@ export interface UnionCatalogueDeps {
   readonly lostCopyOf?: (nodeId: string, extent: LossExtent) => string | undefined;
   /** Whether a member is known to run. If the result needs such a member, the timeout does not apply to it. */
   readonly isWorking?: (nodeId: string) => boolean;
+  /** Returns the members from which alone the hosts of a large selection can be listed. By default all copies are read. */
+  readonly divide?: (selector: SeriesSelector) => Promise<HostDivision | undefined>;
   /** Yields to the event loop while the replies for the query with this signal are merged. */
   readonly nextQueryTurn?: (signal?: AbortSignal) => Promise<void>;
 }
@@ -85,8 +92,54 @@ export class UnionCatalogue {
   }
 
   /** Streams the matching series host by host, in order of id. It buffers one batch for each member. */
-  series(selector: SeriesSelector, complain: Complain): AsyncGenerator<HostSeries> {
-    return this.#list({ selector }, complain);
+  async *series(selector: SeriesSelector, complain: Complain): AsyncGenerator<HostSeries> {
+    const division = await this.#deps.divide?.(selector);
+    let lastHostId: string | undefined;
+    if (division !== undefined) {
+      let hasFailed = false;
+      const fail = (): void => {
+        hasFailed = true;
+      };
+      for await (const host of this.#list({ selector }, fail, division)) {
+        lastHostId = host.hostId;
+        yield host;
+      }
+      if (!hasFailed) return;
+    }
+    for await (const host of this.#list({ selector }, complain))
+      if (lastHostId === undefined || host.hostId > lastHostId) yield host;
+  }
+
+  /** Lists the metrics by name, and counts each series once. A member counts those of its complete copies from its own index. */
+  async metrics(selector: SeriesSelector, complain: Complain): Promise<readonly MetricEntry[]> {
+    const division = await this.#deps.divide?.(selector);
+    const counted = division && (await this.#metricsOf(division, selector));
+    const rest = counted === undefined ? selector : { ...selector, hostIds: division!.differing };
+    const tally = new MetricTally();
+    if (rest.hostIds?.length !== 0)
+      for await (const { series } of this.#list({ selector: rest }, complain))
+        for (const one of series) tally.add(one, 1);
+    return sumOfMetrics([...(counted ?? []), ...tally.entries()]);
+  }
+
+  /** @returns undefined if a member has failed, or is of a release that cannot count */
+  async #metricsOf(division: HostDivision, selector: SeriesSelector): Promise<MetricEntry[] | undefined> {
+    const { values, absent } = await this.#ask(async (peer, epoch, nodeId) => {
+      const hostIds = division.byMember.get(nodeId);
+      return hostIds === undefined
+        ? { status: "ok", epoch, value: [] }
+        : await peer.metrics({ epoch, selector: { ...selector, hostIds } });
+    }, selector.signal);
+    selector.signal?.throwIfAborted();
+    const lost = this.#damaged(values, { range: selector.range ?? allTime });
+    return this.#holds(division, [...absent.keys(), ...lost.keys()])
+      ? values.flatMap(({ value }) => value)
+      : undefined;
+  }
+
+  /** Whether a division still gives a complete result without some members. */
+  #holds({ epoch, byMember }: HostDivision, failedIds: readonly string[]): boolean {
+    return epoch === this.#deps.book.epoch && !failedIds.some((nodeId) => byMember.has(nodeId));
   }
 
   /** Returns the targets of the matching series, or undefined if a member can only list the series themselves. */
@@ -110,13 +163,20 @@ export class UnionCatalogue {
     return [...values];
   }
 
-  async *#list(request: Omit<PeerSeriesRequest, "epoch">, complain: Complain): AsyncGenerator<HostSeries> {
+  /** @param division - if it no longer holds, the list ends with a complaint before the first host that may be incomplete */
+  async *#list(
+    request: Omit<PeerSeriesRequest, "epoch">,
+    complain: Complain,
+    division?: HostDivision,
+  ): AsyncGenerator<HostSeries> {
     const memory = request.selector.memory && new ReaderMemory(request.selector.memory);
     const selector = { ...request.selector, ...(memory && { memory }) };
-    const { values, absent, holders } = await this.#ask(
-      (peer, epoch) => peer.series({ epoch, ...request, selector }),
-      selector.signal,
-    );
+    const { values, absent, holders } = await this.#ask(async (peer, epoch, nodeId) => {
+      const hostIds = division && hostsToList(division, nodeId);
+      return hostIds?.length === 0
+        ? { status: "ok", epoch, value: noHosts() }
+        : await peer.series({ epoch, ...request, selector: { ...selector, ...(hostIds && { hostIds }) } });
+    }, selector.signal);
     const { range = allTime, hostIds, signal } = selector;
     const lost = this.#damaged(values, { range, hostIds });
     const reliance = { signal, holders, absentIds: new Set([...absent.keys(), ...lost.keys()]) };
@@ -131,6 +191,10 @@ export class UnionCatalogue {
           await this.#deps.nextQueryTurn?.(signal);
         }
         memory?.throwIfRefused();
+        if (division !== undefined) {
+          const failedIds = [...absent.keys(), ...lost.keys()];
+          if (!this.#holds(division, failedIds) || mayBeIncomplete(holders, failedIds)) return complain([]);
+        }
         const hostId = leastHost(streams);
         if (hostId === undefined) break;
         const there = streams.filter((stream) => stream.head?.hostId === hostId);
@@ -227,7 +291,7 @@ export class UnionCatalogue {
 
   /** Asks all members, and retries if one of them reveals a newer epoch. */
   async #ask<Value>(
-    call: (peer: CataloguePeer, epoch: number) => Promise<PeerReply<Value>>,
+    call: (peer: CataloguePeer, epoch: number, nodeId: string) => Promise<PeerReply<Value>>,
     signal?: AbortSignal,
   ): Promise<Answers<Value>> {
     const { book, peers } = this.#deps;
@@ -239,7 +303,7 @@ export class UnionCatalogue {
       const answers = await Promise.all(
         holders.nodeIds.map(async (nodeId) => {
           try {
-            const ask = async (): Promise<Value> => valueIn(await call(peers(nodeId), epoch), book);
+            const ask = async (): Promise<Value> => valueIn(await call(peers(nodeId), epoch, nodeId), book);
             return [{ nodeId, value: await this.#call(nodeId, ask, reliance) }];
           } catch (error) {
             absent.set(nodeId, ReplicationError.from(error).message);
@@ -336,6 +400,8 @@ class Stream {
     this.#iterator.return?.().catch(() => {});
   }
 }
+
+async function* noHosts(): AsyncGenerator<HostSeries> {}
 
 function leastHost(streams: readonly Stream[]): string | undefined {
   let least: string | undefined;

@@ -1,6 +1,12 @@
 import type { Clock } from "@mon/base/internal";
-import { blockMs } from "@mon/store";
-import type { HostShare, RangeSelection, ShareCopy } from "@mon/store/internal";
+import { blockMs, type SeriesSelector } from "@mon/store";
+import {
+  allTime,
+  type HostDivision,
+  type HostShare,
+  type RangeSelection,
+  type ShareCopy,
+} from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";
 import { mayBeIncomplete } from "../completeness.ts";
 import { ReplicationError } from "../errors.ts";
@@ -54,7 +60,36 @@ export class CopyShares implements SurveyPeer {
    *
    * @returns undefined if the caller has to read the union of all copies, which also names what is missing
    */
-  async plan(wanted: readonly RangeSelection[], signal: AbortSignal): Promise<HostShare[] | undefined> {
+  plan(wanted: readonly RangeSelection[], signal: AbortSignal): Promise<HostShare[] | undefined> {
+    return this.#plan(wanted, signal, false);
+  }
+
+  /**
+   * Names one member for each selected host of which that member has a complete copy, so that a list need not read all copies.
+   *
+   * @returns undefined if all copies have to be read
+   */
+  async divide({
+    matchers = [],
+    range = allTime,
+    signal = new AbortController().signal,
+  }: SeriesSelector): Promise<HostDivision | undefined> {
+    const { epoch } = this.#deps.book;
+    const shares = await this.#plan([{ matchers, range }], signal, true);
+    if (shares === undefined) return undefined;
+    const isComplete = ({ copy }: HostShare): boolean => copy!.differing === undefined;
+    return {
+      epoch,
+      byMember: new Map(shares.filter(isComplete).map(({ nodeId, hostIds }) => [nodeId, hostIds])),
+      differing: shares.flatMap((share) => (isComplete(share) ? [] : share.hostIds)),
+    };
+  }
+
+  async #plan(
+    wanted: readonly RangeSelection[],
+    signal: AbortSignal,
+    separatesLinked: boolean,
+  ): Promise<HostShare[] | undefined> {
     const { nodeId, book, clock, peers, keptFromMs, nextQueryTurn, timedOut } = this.#deps;
     const { epoch, topology } = book;
     const firstMs = Math.ceil(Math.max(keptFromMs(), -instantMsMax));
@@ -95,6 +130,7 @@ export class CopyShares implements SurveyPeer {
       range,
       boundsMs,
       surveys,
+      separatesLinked,
       breathe: () => nextQueryTurn(signal),
     });
   }

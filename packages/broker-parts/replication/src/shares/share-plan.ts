@@ -18,6 +18,8 @@ export interface SharePlanInput {
   readonly boundsMs: readonly number[];
   /** The responses, by member. */
   readonly surveys: ReadonlyMap<string, Survey>;
+  /** Lets hosts with a value of `instance` in common be in different shares, for a reader that merges no series. */
+  readonly separatesLinked?: boolean | undefined;
   /** Yields to the event loop. */
   readonly breathe: () => Promise<void>;
 }
@@ -54,7 +56,8 @@ export async function planShares(input: SharePlanInput): Promise<HostShare[] | u
   const gatheredMax = Math.min(gatheredHostsMax, hosts.byHost.size / 8);
   for (const [index, hostId] of [...hosts.byHost.keys()].sort().entries()) {
     if ((index + 1) % hostsPerTurn === 0) await breathe();
-    const best = hosts.linked.has(hostId) ? undefined : bestCopy(hostId, members, input, costOf);
+    const isLinked = !input.separatesLinked && hosts.linked.has(hostId);
+    const best = isLinked ? undefined : bestCopy(hostId, members, input, costOf);
     if (best === undefined || (lengthOf(best.differing) === lengthOf(range) && gathered.length < gatheredMax))
       gathered.push(hostId);
     else if (best.differing === undefined) best.member.complete.push(hostId);

@@ -4,7 +4,7 @@ import { nextQueryTurn } from "@mon/base/node";
 import type { GetUsageRequest, GetUsageResponseSchema } from "@mon/proto";
 import { parseSelectors, runnerOf, SeriesSelection, timedOut } from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
-import type { HostUsage, UsageSelector } from "@mon/store/internal";
+import type { HostDivision, HostUsage, UsageSelector } from "@mon/store/internal";
 import { callError } from "../prometheus-api/long-call.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import { type ForecastRules, RetentionForecast } from "./retention-forecast.ts";
@@ -18,7 +18,7 @@ export interface UsageStores {
   /** Without it there is no forecast. */
   readonly retention: ForecastRules | undefined;
   /** Lists the hosts of each store. */
-  usage(selector: UsageSelector): readonly AsyncIterable<HostUsage>[];
+  usage(selector: UsageSelector, division?: HostDivision): readonly AsyncIterable<HostUsage>[];
 }
 
 const limits = { default: 10, max: 10_000, reasons: 20 } as const;
@@ -71,9 +71,10 @@ export async function getUsage(
       };
       const compared = beforeMs === 0n ? undefined : new UsageReport(undefined);
       for (const { matchers } of branches) {
-        await count(report, stores.usage({ matchers, atMs, signal }), stores.copies);
-        if (compared === undefined) continue;
         const [view, selected] = [deps.source.view(), { matchers, signal }];
+        const division = await view.divide?.(selected);
+        await count(report, stores.usage({ ...selected, atMs }, division), stores.copies);
+        if (compared === undefined) continue;
         await count(
           compared,
           [usageAt(view, selected, Number(beforeMs), "before"), usageAt(view, selected, later, "after")],

@@ -44,7 +44,8 @@ export class UsageNode {
         const stores: UsageStores = {
           copies: this.#peers?.copies ?? 1,
           retention: this.#retention?.(),
-          usage: (selector) => [this.#own.usage(selector), ...(this.#peers?.usage(selector) ?? [])],
+          usage: (selector, division) =>
+            this.#peers?.usage(this.#own, selector, division) ?? [this.#own.usage(selector)],
         };
         return await getUsage(this.#queries, stores, request, signal, values.get(connectionKey).caller);
       },

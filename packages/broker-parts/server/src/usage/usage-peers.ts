@@ -12,7 +12,7 @@ import {
   peersOf,
   servePeers,
 } from "@mon/rpc";
-import type { HostUsage, UsageSelector } from "@mon/store/internal";
+import { type HostDivision, type HostUsage, hostsToList, type UsageSelector } from "@mon/store/internal";
 import type { LimitedHostFacts } from "../health/facts.ts";
 import { hostsOfMessage, usageMessages } from "./usage-messages.ts";
 
@@ -48,11 +48,23 @@ export class UsagePeers {
       : 1;
   }
 
-  /** The usage of each other member that has a store of its own. A failure becomes an entry of `missing`. */
-  usage(selector: UsageSelector): AsyncIterable<HostUsage>[] {
-    return this.#cluster.state.scope === "local"
-      ? this.#peers.others().map((id) => this.#usageOf(id, selector))
-      : [];
+  /**
+   * The usage of this broker's store, and of each other member that has one of its own. A failure becomes an entry of `missing`.
+   *
+   * @param division - limits the hosts of each member
+   */
+  usage(
+    own: OwnUsage,
+    selector: UsageSelector,
+    division: HostDivision | undefined,
+  ): AsyncIterable<HostUsage>[] {
+    const { nodeId, state } = this.#cluster;
+    return [nodeId, ...(state.scope === "local" ? this.#peers.others() : [])].flatMap((id) => {
+      const hostIds = division && hostsToList(division, id);
+      if (hostIds?.length === 0) return [];
+      const wanted = { ...selector, ...(hostIds && { hostIds }) };
+      return id === nodeId ? own.usage(wanted) : this.#usageOf(id, wanted);
+    });
   }
 
   /** Lists the limited hosts of the other members. Never rejects: unreachable members are skipped. */
@@ -63,13 +75,14 @@ export class UsagePeers {
     return responses.flatMap(({ hosts }) => hosts);
   }
 
-  async *#usageOf(id: string, { matchers, atMs, signal }: UsageSelector): AsyncGenerator<HostUsage> {
+  async *#usageOf(id: string, { hostIds, matchers, atMs, signal }: UsageSelector): AsyncGenerator<HostUsage> {
     const { nodeId } = this.#cluster;
     const request = {
       nodeId,
       matchers: matcherMessages(matchers),
       atMs: BigInt(atMs),
       takesFurtherHosts: true,
+      hosts: [...(hostIds ?? [])],
     };
     let host: ReturnType<typeof hostsOfMessage>[number] | undefined;
     try {
@@ -95,8 +108,13 @@ export class UsagePeers {
 /** Adds the service to the peer port. */
 export function addUsagePeerService(router: ConnectRouter, gate: MemberGate, own: OwnUsage): void {
   servePeers(router, gate, UsagePeerService, {
-    async *listUsage({ matchers, atMs, takesFurtherHosts }, context) {
-      const selector = { matchers: matchersOf(matchers), atMs: Number(atMs), signal: context.signal };
+    async *listUsage({ hosts, matchers, atMs, takesFurtherHosts }, context) {
+      const selector = {
+        ...(hosts.length > 0 && { hostIds: hosts }),
+        matchers: matchersOf(matchers),
+        atMs: Number(atMs),
+        signal: context.signal,
+      };
       yield* usageMessages(own.usage(selector), takesFurtherHosts);
     },
     async listLimitedHosts() {

@@ -5,7 +5,9 @@ import {
   checksumPart,
   type HostUsage,
   isHistogramPart,
+  isKeyBefore,
   isListed,
+  isSameSeries,
   isUnlistedHost,
   noInstance,
   partNameOf,
@@ -38,6 +40,15 @@ interface Row {
   bytes: number;
 }
 
+interface LabelUsage {
+  readonly row: Required<Row>;
+  /** When each value was seen, as flags. */
+  readonly values: Map<string, number>;
+  /** Those of the last series. The next one mostly has the same. */
+  lastValue: string;
+  lastFlags: number;
+}
+
 /** All rule series are grouped under this name, because rules move to new ids every hour. */
 const rulesHost = "(rules)";
 
@@ -50,7 +61,7 @@ export class UsageReport {
   readonly #metrics = new Map<string, Row>();
   readonly #hosts = new Map<string, Row>();
   readonly #jobs = new Map<string, Row>();
-  readonly #labels = new Map<string, { readonly row: Required<Row>; readonly values: Map<string, number> }>();
+  readonly #labels = new Map<string, LabelUsage>();
   readonly #ofRules = new Map<string, Figures>();
   readonly #forecast: RetentionForecast | undefined;
 
@@ -112,30 +123,38 @@ export class UsageReport {
       figures,
       hostId === rulesHost ? figures.hasToday : figures.samplesPerSecond > 0,
     );
-    addTo(this.#total, figures);
-    addTo(rowIn(this.#metrics, name), figures);
-    addTo(rowIn(this.#hosts, hostId), figures);
-    addTo(rowIn(this.#jobs, labels.find((label) => label.name === "job")?.value ?? ""), figures);
+    // A native histogram counts as one series, which has the bytes of all its parts.
+    const isCounted = isListed(figures.series);
+    addTo(this.#total, figures, isCounted);
+    addTo(rowIn(this.#metrics, name), figures, isCounted);
+    addTo(rowIn(this.#hosts, hostId), figures, isCounted);
+    addTo(rowIn(this.#jobs, labels.find((label) => label.name === "job")?.value ?? ""), figures, isCounted);
     for (const label of labels)
       if (label.name !== "instance" || label.value !== noInstance)
-        this.#addLabel(label.name, label.value, figures);
-    if (labels.every((label) => label.name !== "instance")) this.#addLabel("instance", hostId, figures);
+        this.#addLabel(label.name, label.value, figures, isCounted);
+    if (labels.every((label) => label.name !== "instance"))
+      this.#addLabel("instance", hostId, figures, isCounted);
   }
 
-  #addLabel(name: string, value: string, figures: Figures): void {
+  #addLabel(name: string, value: string, figures: Figures, isCounted: boolean): void {
     let label = this.#labels.get(name);
     if (label === undefined) {
       label = {
         row: { ...emptyRow(name), values: { stored: 0, today: 0, yesterday: 0 } },
         values: new Map(),
+        lastValue: "",
+        lastFlags: 0,
       };
       this.#labels.set(name, label);
     }
-    addTo(label.row, figures);
+    addTo(label.row, figures, isCounted);
+    const flags =
+      seen.stored | (figures.hasToday ? seen.today : 0) | (figures.hasYesterday ? seen.yesterday : 0);
+    if (value === label.lastValue && flags === label.lastFlags) return;
+    label.lastValue = value;
+    label.lastFlags = flags;
     const before = label.values.get(value) ?? 0;
-    const added =
-      (seen.stored | (figures.hasToday ? seen.today : 0) | (figures.hasYesterday ? seen.yesterday : 0)) &
-      ~before;
+    const added = flags & ~before;
     if (added === 0) return;
     label.values.set(value, before | added);
     const { values } = label.row;
@@ -151,16 +170,24 @@ export class UsageReport {
  * whole period.
  */
 function joined(copies: readonly HostUsage[], divisor: number): Figures[] {
+  const lists = copies
+    .toSorted((a, b) => recentSamplesOf(b) - recentSamplesOf(a))
+    .map(({ series, recentMs }) => series.map((usage) => figuresOf(usage, recentMs, divisor)));
+  if (copies.length === 1) return lists[0]!;
+  // The sort is stable, and needs no keys, which would take more time than all the rest.
+  const sorted = lists
+    .flat()
+    .sort((a, b) => (isSameSeries(a.series, b.series) ? 0 : isKeyBefore(a.series, b.series) ? -1 : 1));
   const all: Figures[] = [];
-  for (const { series, recentMs } of copies.toSorted((a, b) => recentSamplesOf(b) - recentSamplesOf(a)))
-    for (const usage of series) all.push(figuresOf(usage, recentMs, divisor));
-  if (copies.length === 1) return all;
-  const byKey = new Map<string, Figures>();
-  for (const figures of all) merge(byKey, figures);
+  for (const figures of sorted) {
+    const last = all.at(-1);
+    if (last !== undefined && isSameSeries(last.series, figures.series)) addFigures(last, figures);
+    else all.push(figures);
+  }
   // A store's time ranges include the hours between its partitions, which other brokers own.
-  for (const one of byKey.values())
+  for (const one of all)
     if (one.lastMs > one.firstMs) one.packedMs = Math.min(one.packedMs, one.lastMs - one.firstMs);
-  return [...byKey.values()];
+  return all;
 }
 
 function figuresOf(usage: SeriesUsage, recentMs: number, divisor: number): Figures {
@@ -228,10 +255,13 @@ function rowIn(rows: Map<string, Row>, name: string): Row {
   return row;
 }
 
-/** A native histogram counts as one series, which has the bytes of all its parts. */
-function addTo(row: Row, { series, bytes, samplesPerSecond, hasToday, hasYesterday }: Figures): void {
+function addTo(
+  row: Row,
+  { bytes, samplesPerSecond, hasToday, hasYesterday }: Figures,
+  isCounted: boolean,
+): void {
   row.bytes += bytes;
-  if (!isListed(series)) return;
+  if (!isCounted) return;
   row.series.stored++;
   if (hasToday) row.series.today++;
   if (hasYesterday) row.series.yesterday++;

@@ -25,6 +25,7 @@ import {
   StepBudget,
   selectSeriesInTurns,
   sortedInTurns,
+  sumOfMetrics,
 } from "@mon/store/internal";
 import type { Segment } from "../segments/segment-list.ts";
 import { targetLabels } from "../segments/series-parts.ts";
@@ -192,8 +193,7 @@ export async function metricsWithRetired(
     ))
       tally.add(series, folded?.byKey.has(seriesKey(series)) ? 0 : 1);
   }
-  const byName = Map.groupBy([...listed, ...tally.entries()], ({ name }) => name);
-  return [...byName.keys()].sort().map((name) => byName.get(name)!.reduce(sumOfMetrics));
+  return sumOfMetrics([...listed, ...tally.entries()]);
 }
 
 /** Adds metrics for the label names that only retired series have. The segments' indexes show which are worth a search. */
@@ -248,9 +248,4 @@ async function addLabelNames(
     for (let shape = 0; group !== undefined && shape < group.shapeCount; shape++)
       for (const { name } of group.shapes.at(shape).labels) names.add(name);
   }
-}
-
-function sumOfMetrics(a: MetricEntry, b: MetricEntry): MetricEntry {
-  const labelNames = [...new Set([...a.labelNames, ...b.labelNames])].sort();
-  return { name: a.name, kind: Math.min(a.kind, b.kind) as Kind, series: a.series + b.series, labelNames };
 }
