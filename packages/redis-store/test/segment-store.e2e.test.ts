@@ -143,3 +143,44 @@ describe.each([
     expect(await valuesOf(await openStore(deps))).toEqual({ "h a": values });
   });
 });
+
+it.each(["SIGKILL", "SIGSTOP"] as const)(
+  "after %s of a primary without the manifest, a store opens, writes, flushes, and reads the rest (D2)",
+  async (signal) => {
+    const directives = { "cluster-require-full-coverage": "no" };
+    await using deployment = await startDeployment("cluster", { clusterReplicas: 0, directives });
+    const deps = {
+      servers: { ...optionsOf(deployment), commandTimeoutMs: 2_000 },
+      options: { ...uncached, retentionMs: 99 * dayMs },
+    };
+    const first = await openStore(deps);
+    const gone = deployment.servers[0]!;
+    for (let i = 0; ((await admin(gone, "KEYS", "monitor:blob:*")) as unknown[]).length === 0; i++) {
+      await store(first, report("h", nowMs - (2 + i) * dayMs, { old: i }));
+      await first.pack(allTime.endMs);
+    }
+    await store(first, report("h", nowMs, { a: 0 }));
+    gone.signal(signal);
+    await until("the store to notice", async () => (await first.stats()).unavailableShards?.length === 1);
+    const second = await openStore(deps);
+    for (let a = 1; a <= 6; a++) {
+      const writer = a % 2 === 0 ? first : second;
+      await store(writer, report("h", nowMs + a, { a }));
+      await writer.deleteSamples({
+        selectors: [[{ label: "__name__", type: "=", value: "b" }]],
+        range: { startMs: nowMs, endMs: nowMs },
+      });
+    }
+    const recent = { "h a": [0, 1, 2, 3, 4, 5, 6] };
+    for (const reader of [first, second]) {
+      expect(await valuesOf(reader, { range: { startMs: nowMs, endMs: allTime.endMs } })).toEqual(recent);
+      await expect(valuesOf(reader)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+      expect(await valuesOf(reader, { skipsUnreachable: true })).toMatchObject(recent);
+    }
+    if (signal === "SIGKILL") return;
+    gone.signal("SIGCONT");
+    await until("the old samples", async () => "h old" in (await valuesOf(first).catch(() => ({}))));
+    expect(await first.lossRecords()).toEqual([]);
+  },
+  120_000,
+);

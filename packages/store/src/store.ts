@@ -81,7 +81,7 @@ export interface SeriesSelector {
   readonly skipsEmpty?: boolean | undefined;
   /** Lets {@link Inventory.metrics} give any entries that together have the label names of the selected series. */
   readonly isForLabelNames?: boolean | undefined;
-  /** Lets `series` and `select` omit the hosts on unreachable servers, instead of failing. The result does not say so. A store may ignore it. */
+  /** Lets `series` and `select` omit what is on unreachable servers, instead of failing. The result does not say so. A store may ignore it. */
   readonly skipsUnreachable?: boolean | undefined;
   /** The account for the memory that the store holds while it reads. A store whose reads are bounded may ignore it. */
   readonly memory?: MemoryAccount | undefined;

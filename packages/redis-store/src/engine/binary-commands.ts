@@ -10,7 +10,10 @@ import { type Reply, ReplyError } from "../wire/reply.ts";
 export type Argument = string | number | Uint8Array | readonly [Uint8Array, Uint8Array];
 export type BinaryCommand = readonly Argument[];
 
-/** Runs commands on the primary of a hash tag, and returns bulk strings as bytes. Every failure is a {@link StoreError}. */
+/**
+ * Runs commands on the primary of a hash tag, and returns bulk strings as bytes. A tag may also be a part of a key, with the tag in
+ * braces. Every failure is a {@link StoreError}.
+ */
 export class BinaryCommands {
   readonly #servers: Servers;
   readonly #copies: Copies;
@@ -74,6 +77,11 @@ export class BinaryCommands {
     return repliesOf(await this.#servers.read([{ ...this.#batchOf(tag, commands), isTransient: true }]));
   }
 
+  /** Whether there is an open connection to the primary. */
+  isReachable(tag: string): boolean {
+    return this.#servers.incarnation(slotOfPlace(tag)) !== 0;
+  }
+
   #batchOf(tag: string, commands: readonly BinaryCommand[]): SlotBatch {
     const writer = this.#writer;
     for (const command of commands) {
@@ -84,8 +92,12 @@ export class BinaryCommands {
         else writer.joined(...part);
       }
     }
-    return { slot: slotOf(tag), commands: writer.take(), count: commands.length };
+    return { slot: slotOfPlace(tag), commands: writer.take(), count: commands.length };
   }
+}
+
+function slotOfPlace(tag: string): number {
+  return slotOf(/\{(.+?)\}/.exec(tag)?.[1] ?? tag);
 }
 
 /** The source of each script that was used, by its hash. */

@@ -7,7 +7,22 @@ export const manifestTag = "m";
 /** The number of hashes over which the values of records are spread, so that no key gets very large. */
 const recordHashes = 16;
 
-/** Builds the names of the engine's keys. Each journal and each blob has a hash tag, and so a slot, of its own. */
+/** Every process reads all journals, so they share the manifest's slot. On other primaries, the failure of any would stop all reads. */
+export function placeOfJournal(id: string): string {
+  return `{${manifestTag}}:${id}`;
+}
+
+/** The blobs of one job share a slot, which the digits before the `_` select. */
+export function placeOfBlob(name: string): string {
+  return name.replace(/^[^_]*/, "{$&}");
+}
+
+/** Returns the name of the blob to which a key belongs. */
+export function blobOfKey(key: string): string {
+  return key.slice(key.lastIndexOf("{") + 1, key.lastIndexOf(":")).replace("}", "");
+}
+
+/** Builds the names of the engine's keys. */
 export class EngineKeys {
   /** Hash: the index of the log's first entry, and the lock. */
   readonly manifest: string;
@@ -45,7 +60,7 @@ export class EngineKeys {
 
   /** List: the end of a journal, while its writer may append. */
   openJournal(id: string): string {
-    return `${this.#prefix}:journal:{${id}}`;
+    return `${this.#prefix}:journal:${placeOfJournal(id)}`;
   }
 
   /** List: the end of a journal that takes no more records. */
@@ -60,6 +75,6 @@ export class EngineKeys {
 
   /** String: a part of a blob. */
   blobPart(name: string, part: number): string {
-    return `${this.#prefix}:blob:{${name}}:${part}`;
+    return `${this.#prefix}:blob:${placeOfBlob(name)}:${part}`;
   }
 }

@@ -10,13 +10,15 @@ import {
   type ReadableFile,
 } from "@mon/store-engine/internal";
 import { type BinaryCommand, textOf } from "./binary-commands.ts";
-import { manifestTag } from "./engine-keys.ts";
+import { manifestTag, placeOfBlob } from "./engine-keys.ts";
 import type { StoreAccess } from "./manifest.ts";
 
 /** With its header, a string of exactly 256 KiB would take the allocator's next size, 320 KiB. */
 export const partBytes: number = 256 * 1024 - 64;
 /** A name begins with the time, so that names sort by age. Random digits follow, so that none is used again after a failover. */
 const nameDigits = { time: 13, random: 12 } as const;
+/** The number of names that are tried to find one on a reachable primary. */
+const placementsMax = 64;
 /** The number of parts that one exchange deletes. */
 const deletedPartsMax = 64;
 
@@ -76,11 +78,15 @@ export class RedisBlobs implements Blobs, BlobParts {
         ],
       );
     const copied =
-      silentMsMax === undefined ? undefined : await commands.readReplica(name, silentMsMax, ...reads);
+      silentMsMax === undefined
+        ? undefined
+        : await commands.readReplica(placeOfBlob(name), silentMsMax, ...reads);
     const isWhole = pieces
       .flat()
       .every(({ length }, i) => (copied?.[i] as Uint8Array | undefined)?.length === length);
-    const replies = [...((isWhole ? copied! : await commands.read(name, ...reads)) as readonly Uint8Array[])];
+    const replies = [
+      ...((isWhole ? copied! : await commands.read(placeOfBlob(name), ...reads)) as readonly Uint8Array[]),
+    ];
     return pieces.map((ofRange) => joined(ofRange, replies.splice(0, ofRange.length)));
   }
 
@@ -92,7 +98,7 @@ export class RedisBlobs implements Blobs, BlobParts {
     const expiresAtMs = this.#policy?.expiryOfBlob(name) ?? Number.POSITIVE_INFINITY;
     // Each part confirms the one before it, which a failover may have lost.
     const [, kept] = await commands.send(
-      name,
+      placeOfBlob(name),
       [
         "SET",
         keys.blobPart(name, index),
@@ -118,7 +124,7 @@ export class RedisBlobs implements Blobs, BlobParts {
     const { commands, keys } = this.#access;
     const length = Math.ceil(bytes / partBytes);
     const found = await commands.read(
-      name,
+      placeOfBlob(name),
       ...Array.from({ length }, (_, i) => ["EXISTS", keys.blobPart(name, i)]),
     );
     return !found.includes(0);
@@ -130,9 +136,17 @@ export class RedisBlobs implements Blobs, BlobParts {
     return { bytes, modifiedMs: Number(name.slice(0, nameDigits.time)) };
   }
 
+  /** Avoids the primaries that are down. */
   jobName(): string {
     const time = String(Math.max(0, Math.floor(this.#now()))).padStart(nameDigits.time, "0");
-    return time + String(randomInt(10 ** nameDigits.random)).padStart(nameDigits.random, "0");
+    for (let attempt = 1; ; attempt++) {
+      const name = time + String(randomInt(10 ** nameDigits.random)).padStart(nameDigits.random, "0");
+      if (attempt === placementsMax || this.isReachable(name)) return name;
+    }
+  }
+
+  isReachable(name: string): boolean {
+    return this.#access.commands.isReachable(placeOfBlob(name));
   }
 
   async prepare(): Promise<void> {}
@@ -143,7 +157,7 @@ export class RedisBlobs implements Blobs, BlobParts {
     for (let first = 0; first < parts; first += deletedPartsMax) {
       const length = Math.min(deletedPartsMax, parts - first);
       await commands.send(
-        name,
+        placeOfBlob(name),
         ...Array.from({ length }, (_, i) => ["UNLINK", keys.blobPart(name, first + i)]),
       );
     }

@@ -3,6 +3,7 @@ import type { Commit, JournalFile, Journals, JournalTail, MarkFile } from "@mon/
 import { Script } from "../servers/script.ts";
 import type { Reply } from "../wire/reply.ts";
 import { evaluate, prolong, textOf } from "./binary-commands.ts";
+import { placeOfJournal } from "./engine-keys.ts";
 import type { StoreAccess } from "./manifest.ts";
 
 /** A journal continues in a new key at this size, because a server blocks while it moves a key to another. */
@@ -70,13 +71,13 @@ export class RedisJournals implements Journals {
 
   async acquire(name: string): Promise<RedisJournal> {
     const { commands, keys } = this.#access;
-    await commands.send(name, evaluate(createScript, [keys.openJournal(name)], []));
+    await commands.send(placeOfJournal(name), evaluate(createScript, [keys.openJournal(name)], []));
     return new RedisJournal(this.#access, name);
   }
 
   async keep(name: string): Promise<void> {
     const { commands, keys } = this.#access;
-    await commands.send(name, prolong(keys.openJournal(name), this.#lifetimeMs()));
+    await commands.send(placeOfJournal(name), prolong(keys.openJournal(name), this.#lifetimeMs()));
   }
 
   tailOf(name: string): JournalTail {
@@ -86,7 +87,7 @@ export class RedisJournals implements Journals {
     return {
       async next() {
         const names = [keys.openJournal(name), keys.sealedJournal(name), keys.journalPart(name, part)];
-        const [reply] = await commands.read(name, evaluate(readScript, names, [part, index]));
+        const [reply] = await commands.read(placeOfJournal(name), evaluate(readScript, names, [part, index]));
         if (reply === null) return undefined;
         const [parts, elements] = reply as readonly [number, readonly Uint8Array[]];
         const hasMore = parts > part;
@@ -99,16 +100,19 @@ export class RedisJournals implements Journals {
 
   async seal(name: string): Promise<void> {
     const { commands, keys } = this.#access;
-    await commands.send(name, evaluate(sealScript, [keys.openJournal(name), keys.sealedJournal(name)], []));
+    await commands.send(
+      placeOfJournal(name),
+      evaluate(sealScript, [keys.openJournal(name), keys.sealedJournal(name)], []),
+    );
   }
 
   async remove(name: string): Promise<void> {
     const { commands, keys } = this.#access;
     const ends = [keys.openJournal(name), keys.sealedJournal(name)];
-    const counts = await commands.read(name, ...ends.map((key) => ["LINDEX", key, 0]));
+    const counts = await commands.read(placeOfJournal(name), ...ends.map((key) => ["LINDEX", key, 0]));
     const length = Math.max(...counts.map((count) => Number(textOf(count))));
     const parts = Array.from({ length }, (_, part) => keys.journalPart(name, part));
-    await commands.send(name, ...[...parts, ...ends].map((key) => ["UNLINK", key]));
+    await commands.send(placeOfJournal(name), ...[...parts, ...ends].map((key) => ["UNLINK", key]));
   }
 
   release(): void {}
@@ -148,7 +152,7 @@ export class RedisJournal implements JournalFile {
     if (this.#bytes >= partBytesMin) {
       const part = keys.journalPart(this.#name, this.#parts++);
       const [length] = await commands.send(
-        this.#name,
+        placeOfJournal(this.#name),
         evaluate(continueScript, [this.path, part], [this.#length, this.#parts]),
       );
       this.#expectLength(length, 1);
@@ -156,7 +160,7 @@ export class RedisJournal implements JournalFile {
     }
     const head = Buffer.alloc(positionBytes);
     head.writeDoubleLE(position);
-    const [length] = await commands.send(this.#name, ["RPUSHX", this.path, [head, bytes]]);
+    const [length] = await commands.send(placeOfJournal(this.#name), ["RPUSHX", this.path, [head, bytes]]);
     this.#expectLength(length, this.#length + 1);
     this.#bytes += bytes.length;
     this.#steps++;
@@ -175,14 +179,17 @@ export class RedisJournal implements JournalFile {
   async prolong(lifetimeMs: number): Promise<void> {
     const { commands, keys } = this.#access;
     const parts = Array.from({ length: this.#parts }, (_, part) => keys.journalPart(this.#name, part));
-    await commands.send(this.#name, ...[this.path, ...parts].map((key) => prolong(key, lifetimeMs)));
+    await commands.send(
+      placeOfJournal(this.#name),
+      ...[this.path, ...parts].map((key) => prolong(key, lifetimeMs)),
+    );
   }
 
   /** A commit that is under way makes this check itself. */
   async isWritable(): Promise<boolean> {
     const steps = this.#steps;
     if (steps % 2 === 1) return true;
-    const [length] = await this.#access.commands.read(this.#name, ["LLEN", this.path]);
+    const [length] = await this.#access.commands.read(placeOfJournal(this.#name), ["LLEN", this.path]);
     return length === this.#length || steps !== this.#steps;
   }
 

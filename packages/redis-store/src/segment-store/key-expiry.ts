@@ -1,6 +1,6 @@
 import { blockMs } from "@mon/store";
 import { type BinaryCommands, evaluate, textOf } from "../engine/binary-commands.ts";
-import { type EngineKeys, manifestTag } from "../engine/engine-keys.ts";
+import { type EngineKeys, manifestTag, placeOfBlob } from "../engine/engine-keys.ts";
 import { Script } from "../servers/script.ts";
 
 /** Retentions in milliseconds, which may be infinite. */
@@ -117,7 +117,7 @@ export class KeyExpiry {
     const { commands, keys, serverNow } = this.#deps;
     const expired = new Set<string>();
     for (const name of names.filter((one) => endOf(one) + this.#shortestMs <= serverNow() + noticeMs)) {
-      const [ttlMs] = (await commands.read(name, ["PTTL", keys.blobPart(name, 0)])) as [number];
+      const [ttlMs] = (await commands.read(placeOfBlob(name), ["PTTL", keys.blobPart(name, 0)])) as [number];
       if (ttlMs !== -1 && ttlMs <= noticeMs) expired.add(name);
     }
     return expired;

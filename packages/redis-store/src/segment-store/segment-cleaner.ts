@@ -3,6 +3,7 @@ import { allTime, type CompleteStore, matcherOfAny, type TrimResult } from "@mon
 import { rangeOfWindow, type SegmentInfo } from "@mon/store-engine/internal";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
 import type { BinaryCommands } from "../engine/binary-commands.ts";
+import { blobOfKey, placeOfBlob } from "../engine/engine-keys.ts";
 import { partBytes } from "../engine/redis-blobs.ts";
 import { dayMs } from "../keys/key-space.ts";
 import { agreedTime } from "../servers/agreed-time.ts";
@@ -103,13 +104,16 @@ export class SegmentCleaner {
     for await (const page of scanKeys(servers, blobPrefix, signal)) {
       counts.keys += page.length;
       const corrections = page.map(async (key) => {
-        const name = key.slice(blobPrefix.length, key.lastIndexOf("}"));
-        const [ttlMs] = await commands.read(name, ["PTTL", key]);
+        const name = blobOfKey(key);
+        const [ttlMs] = await commands.read(placeOfBlob(name), ["PTTL", key]);
         const atMs = expiry.correctionOf(name, ttlMs as number, samplesMs);
         if (atMs === undefined) return;
         counts.expiriesSet++;
         if (!isDry)
-          await commands.send(name, Number.isFinite(atMs) ? ["PEXPIREAT", key, atMs] : ["PERSIST", key]);
+          await commands.send(
+            placeOfBlob(name),
+            Number.isFinite(atMs) ? ["PEXPIREAT", key, atMs] : ["PERSIST", key],
+          );
       });
       await Promise.all(corrections);
       progress();

@@ -308,8 +308,8 @@ export class Reads {
   }
 
   /** A search indexes all series of the head. Rules often ask for a metric that no host has, and that needs no index. */
-  #searchDeps({ matchers = [] }: SeriesSelector): SelectDeps {
-    const { retirer, journal } = this.#contents;
+  #searchDeps({ matchers = [], skipsUnreachable }: SeriesSelector): SelectDeps {
+    const { retirer, journal, segments } = this.#contents;
     // The head may have late samples of retired series, whose metric the catalogue lacks.
     const isAbsent =
       retirer.untilMs < journal.head.minMs &&
@@ -317,8 +317,22 @@ export class Reads {
         ({ label, type, value }) =>
           label === "__name__" && type === "=" && !this.#contents.catalogue.hasMetric(value),
       );
-    return { ...this.#deps, ...(isAbsent && { head: emptyHead }) };
+    return {
+      ...this.#deps,
+      ...(isAbsent && { head: emptyHead }),
+      ...(skipsUnreachable && { segments: reachableOf(segments) }),
+    };
   }
+}
+
+function reachableOf(list: SegmentList): SelectDeps["segments"] {
+  return {
+    pin(range) {
+      const pinned = list.pin(range);
+      const segments = pinned.segments.filter(({ info }) => list.blobs.isReachable?.(info.name) ?? true);
+      return { ...pinned, segments };
+    },
+  };
 }
 
 /** One search holds about 200 bytes for each series of pods. More are listed in pages, which takes several times as long. */

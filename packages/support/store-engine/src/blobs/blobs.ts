@@ -49,6 +49,8 @@ export interface Blobs extends BlobReader {
   stat(name: string): Promise<{ readonly bytes: number; readonly modifiedMs: number }>;
   /** Returns the digits that begin the names of one job's blobs. @param ordinal - is above the digits of all listed blobs */
   jobName(ordinal: number): string;
+  /** Whether a blob can be read now, if some may be out of reach while others are not. */
+  isReachable?(name: string): boolean;
   /** Called before the first blob is written. */
   prepare(): Promise<void>;
   /** Does nothing if the blob is missing. */
