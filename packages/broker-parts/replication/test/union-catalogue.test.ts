@@ -153,7 +153,7 @@ it("lists hosts a page at a time, however they are spread", async () => {
 
 it("R23: one absent member of an acknowledging majority does no harm; two are named", async () => {
   const { catalogue, missing, complain, peers } = await members(spread, abc);
-  const away = { series: silence, latest: silence, hosts: silence };
+  const away = { series: silence, metrics: silence, latest: silence, hosts: silence };
   peers.set("b", away);
   await catalogue.hosts({ limit: 9 }, complain);
   await collect(catalogue.series({}, complain));

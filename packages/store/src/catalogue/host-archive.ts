@@ -47,9 +47,10 @@ export function readEnd({ evicted }: Catalogue, hostIds: readonly string[], begi
 /** The approximate memory of a series of an evicted host while it is read back, with its decoded record. */
 const readBackSeriesBytes = 600;
 
-/** Estimates the memory that reading evicted hosts back takes. */
+/** Returns what a query is charged for reading hosts back. A usual batch is free, because it replaces a search that needs too much. */
 export function readBackBytes({ evicted }: Catalogue, hostIds: readonly string[]): number {
-  return readBackSeriesBytes * hostIds.reduce((sum, hostId) => sum + (evicted.get(hostId)?.series ?? 0), 0);
+  const series = hostIds.reduce((sum, hostId) => sum + (evicted.get(hostId)?.series ?? 0), 0);
+  return series > seriesPerRead ? readBackSeriesBytes * series : 0;
 }
 
 /** Filters evicted hosts down to those with a matching series, in their order, so that the others need not be loaded. */
