@@ -21,8 +21,9 @@ function accountOf(bytesMax = Number.POSITIVE_INFINITY) {
   const account = {
     held: 0,
     peak: 0,
+    refusal: new Error("too large"),
     hold(bytes: number): void {
-      if (account.held + bytes > bytesMax) throw new Error("too large");
+      if (account.held + bytes > bytesMax) throw account.refusal;
       account.held += bytes;
       account.peak = Math.max(account.peak, account.held);
     },
@@ -69,8 +70,8 @@ describe.each(["head", "segments"])("many small hosts in the %s", (where) => {
     await expect(reads.select({ range: allTime })[Symbol.asyncIterator]().next()).rejects.toThrow(
       "too large",
     );
-    await expect(collect(reads.series({ range: allTime }))).rejects.toThrow("too large");
-    await expect(reads.targets({ range: allTime })).rejects.toThrow("too large");
+    await expect(collect(reads.series({ range: allTime }))).rejects.toThrow(/^too large$/);
+    await expect(reads.targets({ range: allTime })).rejects.toThrow(/^too large$/);
     await expect(reads.targets({})).rejects.toThrow("too large");
   });
 

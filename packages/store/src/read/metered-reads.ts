@@ -4,8 +4,13 @@ import type { MemoryAccount } from "./memory-account.ts";
 /** The reads of a store whose memory grows with what they select. */
 export type MeteredReads = Querier & Pick<QueryShortcuts, "targets" | "labelValues">;
 
+interface OpenedAccount extends MemoryAccount, Disposable {
+  /** The error with which it has refused memory. A store reports that as a failure of its disk. */
+  readonly refusal?: Error | undefined;
+}
+
 /** Opens an account that shares the limit on the memory of queries. Disposing it releases all that it holds. */
-export type OpenAccount = () => MemoryAccount & Disposable;
+export type OpenAccount = () => OpenedAccount;
 
 /** Gives each read that has no account its own, so that exports and the reads of other brokers cannot exhaust the memory either. */
 export function meteredReads(store: MeteredReads, open: OpenAccount | undefined): MeteredReads {
@@ -15,7 +20,11 @@ export function meteredReads(store: MeteredReads, open: OpenAccount | undefined)
     read: (selector: Selector) => AsyncIterable<T>,
   ): AsyncGenerator<T> {
     using memory = open!();
-    yield* read({ ...selector, memory });
+    try {
+      yield* read({ ...selector, memory });
+    } catch (error) {
+      throw unwrapped(error, memory);
+    }
   }
   async function call<T>(
     selector: SeriesSelector,
@@ -23,7 +32,9 @@ export function meteredReads(store: MeteredReads, open: OpenAccount | undefined)
   ): Promise<T> {
     if (selector.memory !== undefined) return await read(selector);
     using memory = open!();
-    return await read({ ...selector, memory });
+    return await read({ ...selector, memory }).catch((error: unknown) => {
+      throw unwrapped(error, memory);
+    });
   }
   return {
     select: (selector) =>
@@ -33,4 +44,8 @@ export function meteredReads(store: MeteredReads, open: OpenAccount | undefined)
     targets: (selector) => call(selector, (own) => store.targets(own)),
     labelValues: (label, selector) => call(selector, (own) => store.labelValues(label, own)),
   };
+}
+
+function unwrapped(error: unknown, { refusal }: OpenedAccount): unknown {
+  return refusal !== undefined && error instanceof Error && error.cause === refusal ? refusal : error;
 }
