@@ -1,6 +1,6 @@
 import { blockStart } from "@mon/store";
 import { createBackup, restoreBackup } from "@mon/store/backup";
-import { allTime } from "@mon/store/internal";
+import { allTime, Expiry, SeriesRetention } from "@mon/store/internal";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { until } from "../../../tools/harness/until.ts";
 import { queuePartitions } from "../src/keys/key-space.ts";
@@ -179,6 +179,18 @@ describe("a cleaning", () => {
     await opened.clean();
     expect(await valuesOf(opened)).toEqual({ "long a": [9, 0], "short a": [0] });
     expect((await opened.hosts({ limit: 9 })).map(({ hostId }) => hostId)).toEqual(["long", "short"]);
+  });
+
+  it("removes expired series from the journal and the lists, even if the retention is infinite", async () => {
+    const rules = [
+      { selectors: [[{ label: "__name__", type: "=", value: "b" } as const]], retentionMs: dayMs },
+    ];
+    const expiry = new Expiry(new SeriesRetention([{ retentionMs: 400 * dayMs, rules }]), nowMs);
+    const opened = await open({ retentionMs: Number.POSITIVE_INFINITY }, { expiry: () => expiry });
+    await store(opened, report("h", nowMs - 3 * dayMs, { a: 1, b: 1 }));
+    expect(await opened.clean()).toMatchObject({ seriesRemoved: 1 });
+    expect(await valuesOf(opened)).toEqual({ "h a": [1] });
+    expect(await opened.latest(["h"])).toMatchObject([{ samples: [{ name: "a" }] }]);
   });
 
   it("does nothing while the clocks disagree", async () => {

@@ -140,11 +140,13 @@ export class SegmentCleaner {
     counts.hostsRemoved += early.length;
     counts.seriesRemoved += early.reduce((sum, { series }) => sum + series, 0);
     if (isDry) return;
-    if (Number.isFinite(beforeMs)) {
-      const { hostsRemoved, seriesRemoved } = await trim(beforeMs, nowMs - longest.hostsMs);
-      counts.hostsRemoved += hostsRemoved;
-      counts.seriesRemoved += seriesRemoved;
-    }
+    // Even with an infinite retention, a trim removes the series that have a shorter one.
+    const { hostsRemoved, seriesRemoved } = await trim(
+      Math.max(beforeMs, allTime.startMs),
+      Math.max(nowMs - longest.hostsMs, allTime.startMs),
+    );
+    counts.hostsRemoved += hostsRemoved;
+    counts.seriesRemoved += seriesRemoved;
     const idsOf = (some: typeof hosts): string[] => some.map(({ hostId }) => hostId);
     for (const [ms, some] of Map.groupBy(idsOf(early), hostRetentionMs))
       await store.deleteSamples({ ...deletionOf(some, nowMs - ms), removedHostIds: some });
