@@ -96,9 +96,9 @@ it("splits a long journal and a large segment over keys, and deletes the keys wi
 
 it("returns what another process has acknowledged, and notes it as a change (P5)", async () => {
   const [reader, writer] = [await start(noHeartbeats), await start(noHeartbeats)];
-  const { last } = await reader.store.askChanges();
+  const { last } = (await reader.store.askChanges())!;
   await writer.write(report(1));
-  expect((await reader.store.askChanges()).changedAfter(last)).toEqual([t0]);
+  expect((await reader.store.askChanges())?.changedAfter(last)).toEqual([t0]);
   await writer.write(report(2));
   expect(await reader.store.latest(["h"])).toMatchObject([{ samples: [{ value: 2 }] }]);
   await writer.write(report(3));
@@ -117,7 +117,12 @@ it("keeps a second value for a timestamp out, whichever process has stored the f
 it("deletes from the journals of other processes without interrupting them (P9)", async () => {
   const [deleter, writer] = [await start(), await start()];
   await writer.write(report(2));
+  const { last } = (await writer.store.askChanges())!;
+  await deleter.store.flushPartitions(await collect(deleter.store.partitions()));
+  expect((await writer.store.askChanges())?.changedAfter(last)).toEqual([]);
+  await writer.write(report(3));
   await deleter.store.deleteSamples(everything);
+  expect((await writer.store.askChanges())!.changedAfter(last)).toBeUndefined();
   expect(await writer.store.latest(["h"])).toEqual([]);
   expect(await writer.write(report(1))).toBe("stored");
   for (const process of [deleter, writer]) {
@@ -140,6 +145,19 @@ it("acknowledges nothing into a journal that was adopted while its writer was pa
     expect(await process.read()).toEqual({ values: [3], isPartial: false });
 });
 
+it("refuses reads while it cannot learn what the others have written or deleted (P5, P9)", async () => {
+  const [cutOff, other] = [await start(), await start()];
+  await cutOff.write(report(1));
+  cutOff.pause();
+  await other.store.deleteSamples(everything);
+  cutOff.isDead = true;
+  cutOff.resume();
+  await expect(contentOf(cutOff.store.select({ range: allTime }))).rejects.toMatchObject({
+    code: "STORE_UNAVAILABLE",
+  });
+  expect(await cutOff.store.askChanges()).toBeUndefined();
+});
+
 it("opens again if the journals that it has missed are gone", async () => {
   const [behind, writer] = [await start(noHeartbeats), await start()];
   await writer.write(report(1));
@@ -149,15 +167,28 @@ it("opens again if the journals that it has missed are gone", async () => {
   expect(await behind.store.latest(["h"])).toMatchObject([{ samples: [{ value: 1 }] }]);
 });
 
-it("reports the loss when the server has lost the end of a journal", async () => {
-  const process = await start(noHeartbeats);
+it("restores the end of its journal that the server has lost", async () => {
+  const [process, other] = [await start(), await start()];
   for (const second of [1, 2]) await process.write(report(second));
+  process.pause();
   await server.redis.rpop(await longestJournal());
-  expect(await process.write(report(3))).toBe("retry");
-  await process.writeAgain(report(4));
-  expect(await process.read()).toEqual({ values: [1, 3, 4], isPartial: true });
+  process.resume();
+  await process.writeAgain(report(3));
   await process.store.close();
-  expect(await (await start()).read()).toEqual({ values: [1, 3, 4], isPartial: true });
+  for (const reader of [other, await start()])
+    expect(await reader.read()).toEqual({ values: [1, 2, 3], isPartial: false });
+});
+
+it("reports the lost end of a journal whose writer has died", async () => {
+  const writer = await start();
+  for (const second of [1, 2]) await writer.write(report(second));
+  await writer.store.setMetadata("h", { sends: "a heartbeat" });
+  await writer.kill();
+  await server.redis.rpop(await longestJournal());
+  const process = await start();
+  await until("the loss to be reported", async () => (await process.read()).isPartial);
+  await until("the journal to be adopted", async () => (await process.store.stats()).headBytes === 0);
+  expect(await (await start()).read()).toEqual({ values: [1], isPartial: true });
 });
 
 it("reports a lost journal whose writer has died, until the loss is ended", async () => {
@@ -178,7 +209,9 @@ it("notices a lost end of its journal without writing", async () => {
   const process = await start();
   for (const second of [1, 2]) await process.write(report(second));
   await server.redis.rpop(await longestJournal());
-  await until("the loss to be reported", async () => (await process.read()).isPartial);
+  await until("the journal to be flushed", async () => (await keysOf("blob")).length > 0);
+  await process.store.close();
+  expect(await (await start()).read()).toEqual({ values: [1, 2], isPartial: false });
 });
 
 it("makes a lost segment again from its journal, without what was deleted since (P9)", async () => {

@@ -258,7 +258,8 @@ it("reports a server that came back empty, and goes on (R27)", async () => {
     "a write",
     async () => (await opened.write([report("h", nowMs + 1, { a: 2 })]))[0]!.status === "stored",
   );
-  expect((await valuesOf(opened))["h a"]).toEqual([2]);
+  // The process still had its journal in memory.
+  expect((await valuesOf(opened))["h a"]).toEqual([1, 2]);
   expect(await opened.lossRecords()).toContainEqual(
     expect.objectContaining({
       reason: expect.stringContaining("came back without"),

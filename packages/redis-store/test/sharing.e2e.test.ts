@@ -1,11 +1,13 @@
+import { fragmentFromSamples, type Series } from "@mon/store";
 import { allTime } from "@mon/store/internal";
 import { ChunkMaker } from "@mon/store-engine/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { collect } from "../../../tools/harness/collect.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import type { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { EngineProcess, keptMs, report, t0, whenAvailable } from "./support/engine-process.ts";
+import { contentOf, EngineProcess, keptMs, report, t0, whenAvailable } from "./support/engine-process.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";
 import { compareWithModel } from "./support/sharing-model.ts";
 
@@ -60,11 +62,92 @@ describe.each(["sentinel", "cluster"] as const)("%s", (kind) => {
     expect(primaries.filter(({ isRunning }) => !isRunning)).toHaveLength(1);
 
     await writer.writeAgain(report(2));
-    for (let round = 0; round < 3; round++) {
+    await until("the segment to be there again", async () => {
       nowMs += keptMs;
       await whenAvailable(() => reader.store.pack(allTime.endMs), 60_000);
-    }
+      return !(await reader.read()).isPartial;
+    });
     for (const process of [writer, reader, await EngineProcess.start({ ...deps, maker: makers[2]! })])
       expect(await process.read()).toEqual({ values: [1, 2], isPartial: false });
   }, 120_000);
 });
+
+it("returns all that was acknowledged while three processes write, pack, retire, evict and delete at once (P5, P9)", async () => {
+  await using deployment = await startDeployment("standalone");
+  const retiring = { retireStaleMs: 0, retireSilentMs: 5_000, retireSeriesMin: 1, generationBytes: 2_000 };
+  const processes: EngineProcess[] = [];
+  for (const [i, maker] of makers.entries()) {
+    const options = { ...retiring, ...(i === 0 && { hostBytesMax: 1 }) };
+    const times = { silentMs: 60_000 };
+    processes.push(
+      await EngineProcess.start({ servers: optionsOf(deployment), now: Date.now, maker, options, times }),
+    );
+  }
+  const hostIds = ["a", "b", "c", "d"];
+  /** The newest acknowledged second of each series, by its host and pod. */
+  const acknowledged = new Map<string, number>();
+  const seconds = seededCount(60, 600);
+  const startMs = Date.now() - 3_600_000;
+  const sampleOf = (name: string, pod: string, value: number) => ({
+    name,
+    labels: { instance: "i", pod },
+    value,
+  });
+  let writing = processes.length;
+
+  const write = async ({ store }: EngineProcess, index: number): Promise<void> => {
+    for (let second = index; second < seconds; second += processes.length) {
+      const pods = [0, 1].map((age) => `p${Math.floor(second / 10) - age}`);
+      const samples = pods.map((pod) => sampleOf("kept", pod, second));
+      const fates = await store.write(
+        hostIds.map((id) => fragmentFromSamples(id, startMs + 1_000 * second, samples)),
+      );
+      expect(fates.filter(({ status }) => status !== "stored")).toEqual([]);
+      for (const key of hostIds.flatMap((id) => pods.map((pod) => `${id} ${pod}`)))
+        acknowledged.set(key, Math.max(second, acknowledged.get(key) ?? 0));
+    }
+  };
+  const check = async ({ store }: EngineProcess): Promise<void> => {
+    const expected = new Map(acknowledged);
+    const keyOf = (hostId: string, { labels }: Series): string => `${hostId} ${labels[1]!.value}`;
+    const matchers = [{ label: "__name__", type: "=", value: "kept" }] as const;
+    const last = (await store.latest(hostIds)).flatMap(({ hostId, samples }) =>
+      samples.map((sample) => [keyOf(hostId, sample), sample.value] as const),
+    );
+    const selected = (await collect(store.select({ matchers, range: allTime }))).flatMap(({ hostId, runs }) =>
+      runs.map(({ series, values }) => [keyOf(hostId, series), values.at(-1)!] as const),
+    );
+    for (const found of [new Map(last), new Map(selected)])
+      expect([...expected].filter(([key, second]) => !(found.get(key)! >= second))).toEqual([]);
+  };
+  const writeAndDelete = async (): Promise<void> => {
+    const matchers = [{ label: "__name__", type: "=", value: "deleted" }] as const;
+    const [writer, deleter] = processes.toSorted(() => Math.random() - 0.5) as [EngineProcess, EngineProcess];
+    await writer.write(fragmentFromSamples("a", startMs, [sampleOf("deleted", "x", 1)]));
+    await deleter.store.deleteSamples({ selectors: [matchers], range: allTime });
+    for (const { store } of processes) {
+      expect(await collect(store.series({ matchers }))).toEqual([]);
+      expect(await contentOf(store.select({ matchers, range: allTime }))).toEqual({
+        values: [],
+        isPartial: false,
+      });
+    }
+  };
+  const repeat = async (task: () => Promise<unknown>): Promise<void> => {
+    while (writing > 0) await task();
+  };
+  await Promise.all([
+    ...processes.map((process, index) => write(process, index).finally(() => writing--)),
+    ...processes.map((process) => repeat(() => check(process))),
+    ...processes.map(({ store }) => repeat(() => store.pack(0))),
+    repeat(writeAndDelete),
+  ]);
+
+  for (const { store } of [...processes, ...processes]) await store.pack(allTime.endMs);
+  for (const process of processes) {
+    await check(process);
+    expect(await process.store.stats()).toMatchObject({ series: acknowledged.size, damage: [] });
+    expect((await process.store.stats()).retiredSeries).toBeGreaterThan(0);
+    expect(process.warnings).toEqual([]);
+  }
+}, 600_000);

@@ -1,5 +1,7 @@
 import {
+  blockStart,
   type Deletion,
+  decodeSamples,
   type Fragment,
   fragmentFromSamples,
   MemoryStore,
@@ -174,8 +176,26 @@ class History {
     this.trace.push(kind);
     if (kind === "write") {
       const fragments = Array.from({ length: 1 + this.#below(8) }, () => this.#fragment());
+      // Some get a second row, a millisecond later.
+      const rows = fragments.map((one) => {
+        const timestampsMs = Float64Array.of(one.timestampMs, one.timestampMs + 1);
+        const fits = blockStart(one.hostId, timestampsMs[1]!) <= one.timestampMs;
+        if (this.#below(4) > 0 || !fits) return { whole: one, apart: [one] };
+        const samples = decodeSamples(one.bytes);
+        const columns = {
+          timestampsMs,
+          values: Float64Array.from(samples.flatMap(({ value }) => [value, 7])),
+        };
+        const next = samples.map((sample) => ({ ...sample, value: 7 }));
+        return {
+          whole: { ...one, columns },
+          apart: [one, fragmentFromSamples(one.hostId, timestampsMs[1]!, next)],
+        };
+      });
       return async (store) => {
-        const fates = await store.write(fragments);
+        const fates = await store.write(
+          rows.flatMap(({ whole, apart }) => (store === this.#model ? apart : whole)),
+        );
         const refused = fates.find(({ status }) => status !== "stored");
         if (refused !== undefined) throw unavailable(refused);
       };

@@ -268,8 +268,13 @@ export abstract class EngineStore extends BaseStore {
     return this.#changes;
   }
 
-  override async askChanges(): Promise<ChangeLog> {
-    if (this.#keeper.contents?.peers !== undefined) await this.#current();
+  /** @returns undefined if the writes of other processes are not all known */
+  override async askChanges(): Promise<ChangeLog | undefined> {
+    try {
+      await this.#keeper.contents?.peers?.catchUp();
+    } catch {
+      return undefined;
+    }
     return this.changes;
   }
 
@@ -602,7 +607,9 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async lossRecords(): Promise<readonly Loss[]> {
-    return await listLosses(await this.#current(), this.#deps.now());
+    // The known losses are returned even while a server is down.
+    await this.#keeper.contents?.peers?.catchUp().catch(() => {});
+    return await listLosses(this.#readable(), this.#deps.now());
   }
 
   /** A damaged segment is replaced by one with its readable samples. */

@@ -23,9 +23,9 @@ export class Batch {
     this.committed.catch(() => {});
   }
 
-  /** Writes a record, with its checksum. */
-  put(key: Uint8Array, payload: Uint8Array): void {
-    this.putSealed(key, sealed(key, payload));
+  /** Writes a record, with its checksum. See {@link Operation} for `isImplied`. */
+  put(key: Uint8Array, payload: Uint8Array, isImplied = false): void {
+    this.putSealed(key, sealed(key, payload), isImplied);
   }
 
   /** Writes a record that has its checksum already. Neither key nor value may change until the batch is committed. */

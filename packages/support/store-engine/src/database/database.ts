@@ -20,7 +20,7 @@ export type Operation =
       readonly type: "put";
       readonly key: Uint8Array;
       readonly value: Uint8Array;
-      /** Set if the change follows from the journals, so that the other processes of a shared store know it already. */
+      /** Set if the change only moves data that the other processes of a shared store know already. */
       readonly isImplied?: boolean;
     }
   | { readonly type: "del"; readonly key: Uint8Array };

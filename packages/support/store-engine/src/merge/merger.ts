@@ -160,7 +160,7 @@ export class Merger {
 
   /** Lists the result of {@link build}. */
   async addFlushed(generation: Generation, infos: readonly SegmentInfo[]): Promise<void> {
-    await this.#add(infos, (info) => this.#deps.writeTimes.lastIn(rangeOfSegment(info)));
+    await this.#add(infos, (info) => this.#deps.writeTimes.lastIn(rangeOfSegment(info)), [], true);
     this.#count(resultOf(generation.bytes, infos));
     this.wake();
   }
@@ -549,7 +549,7 @@ export class Merger {
       const added = merged.map((info) => this.#create(info, lastWriteMs));
       for (const segment of added) segment.expired = expiry && markOf(segment.info, expiry);
       await batches.append((batch) => {
-        for (const segment of added) putSegment(batch, segment);
+        for (const segment of added) putSegment(batch, segment, true);
         for (const segment of inputs) deleteSegment(batch, segment);
         sharing.keepReplaced(batch, inputs, added);
       });
@@ -628,6 +628,7 @@ export class Merger {
     infos: readonly SegmentInfo[],
     lastWriteMsOf: (info: SegmentInfo) => number,
     chunkKeys: readonly Uint8Array[] = [],
+    isFlush = false,
   ): Promise<void> {
     const { segments, batches, sharing } = this.#deps;
     await sharing.locked(async () => {
@@ -637,7 +638,7 @@ export class Merger {
       // this.
       segments.replace([], added);
       await batches.append((batch) => {
-        for (const segment of added) putSegment(batch, segment);
+        for (const segment of added) putSegment(batch, segment, isFlush);
         for (const key of chunkKeys) {
           batch.delete(key);
           batch.delete(noteKeyOf(key));

@@ -211,28 +211,21 @@ export class SegmentList {
    * Takes over the records that another process has written in one batch.
    *
    * @param records - by name; undefined where one was deleted
-   * @returns whether reads may give other results now
    */
-  follow(
-    records: ReadonlyMap<string, SegmentRecord | undefined>,
-    removals: readonly RemovalRecord[],
-  ): boolean {
-    if (records.size + removals.length === 0) return false;
+  follow(records: ReadonlyMap<string, SegmentRecord | undefined>, removals: readonly RemovalRecord[]): void {
+    if (records.size + removals.length === 0) return;
     const byName = new Map(this.#segments.map((segment) => [segment.info.name, segment]));
     const gone = this.#segments.filter(({ info }) => records.has(info.name) && !records.get(info.name));
     const added: Segment[] = [];
-    let isChanged = removals.length > 0 || gone.some(({ isDamaged }) => isDamaged);
     for (const [name, record] of records) {
       if (record === undefined) continue;
       const known = byName.get(name);
       if (known === undefined) added.push(this.fromRecord(record));
       else applyRecord(known, record);
-      isChanged ||= known !== undefined;
     }
     this.replace(gone, added);
     for (const [name, hostId, hours] of removals)
       this.#segments.find(({ info }) => info.name === name)?.remove(hostId, hours);
-    return isChanged || (gone.length > 0 && added.length === 0);
   }
 
   /** Adds the unlisted files to the list, after LevelDB may have lost records. Samples that are there twice are folded by reads. */
@@ -313,8 +306,9 @@ export function recordOfSegment({ info, isIndexed, trimmedMs, tombstones, expire
   };
 }
 
-export function putSegment(batch: Batch, segment: Segment): void {
-  batch.put(hostKey(space.segment, segment.info.name), jsonPayload(recordOfSegment(segment)));
+/** @param isMove - whether the segment is new, and has only samples that the store had before */
+export function putSegment(batch: Batch, segment: Segment, isMove = false): void {
+  batch.put(hostKey(space.segment, segment.info.name), jsonPayload(recordOfSegment(segment)), isMove);
   for (const hostId of segment.removed.keys()) putRemoval(batch, segment, hostId);
 }
 

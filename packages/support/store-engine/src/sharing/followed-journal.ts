@@ -74,6 +74,11 @@ export class FollowedJournal {
     return this.#mark;
   }
 
+  /** Supplies the commits that this process has made before it opened the store again. Call it before the first read. */
+  remember(commits: readonly Commit[]): void {
+    this.#fetched = commits.toReversed();
+  }
+
   get hasGaps(): boolean {
     return this.#gaps.minMs <= this.#gaps.maxMs;
   }

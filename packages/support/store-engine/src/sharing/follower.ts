@@ -23,7 +23,7 @@ import { journalName, writerOf } from "./journal-mark.ts";
 import { Rounds } from "./rounds.ts";
 import type { Change, JournalPositions, SharedLog } from "./shared-log.ts";
 import type { JournalRecord, Replaced } from "./shared-records.ts";
-import type { SharedStorage } from "./shared-storage.ts";
+import type { Commit, SharedStorage } from "./shared-storage.ts";
 
 export interface FollowerDeps extends Omit<HostReloadDeps, "generations" | "observe"> {
   readonly storage: SharedStorage;
@@ -58,6 +58,8 @@ const passesMax = 4;
 export class Follower {
   /** The journals of other members, present or former, that are not flushed. */
   readonly journals: Map<string, FollowedJournal> = new Map();
+  /** The commits of this process's earlier journals, until it has opened the store again. */
+  readonly #remembered: ReadonlyMap<string, readonly Commit[]>;
   readonly #deps: FollowerDeps;
   readonly #rounds = new Rounds(() => this.#round());
   /** The hosts that have to be reloaded. */
@@ -65,8 +67,13 @@ export class Follower {
   readonly #listener: JournalListener;
   #replayedBytes = 0;
 
-  constructor(deps: FollowerDeps, journals: ReadonlyMap<string, JournalRecord>) {
+  constructor(
+    deps: FollowerDeps,
+    journals: ReadonlyMap<string, JournalRecord>,
+    remembered: ReadonlyMap<string, readonly Commit[]>,
+  ) {
     this.#deps = deps;
+    this.#remembered = remembered;
     this.#listener = {
       catalogue: deps.catalogue,
       admit: (...record) => this.#admit(...record),
@@ -109,6 +116,7 @@ export class Follower {
   follow(name: string, { createdMs, mark }: JournalRecord): FollowedJournal {
     const journal =
       this.journals.get(name) ?? new FollowedJournal(this.#deps, name, createdMs, this.#listener);
+    if (!this.journals.has(name)) journal.remember(this.#remembered.get(name) ?? []);
     this.journals.set(name, journal);
     if (mark !== undefined) journal.noteMark(mark);
     return journal;
@@ -190,7 +198,6 @@ export class Follower {
       if (key[0] === space.segment) listed.set(name, (payload ?? undefined) as SegmentRecord | undefined);
       else if (key[0] === space.journalDamage) {
         losses.follow(numberOfKey(key)!, (payload ?? undefined) as Loss | undefined);
-        onChange();
       } else if (payload === null) continue;
       else if (key[0] === space.removal) removals.push(payload as RemovalRecord);
       else if (key[0] === space.journal && writerOf(name) === this.#deps.memberId) throw fail("refused");
@@ -202,7 +209,8 @@ export class Follower {
       else if (key[0] === space.replaced && change.records.some(([other]) => other === `w${name}`))
         flushed.push(await this.#finish((payload as Replaced).journal!, reads));
     }
-    if (segments.follow(listed, removals)) onChange();
+    segments.follow(listed, removals);
+    if (change.affectsReads) onChange();
     for (const journal of flushed) this.drop(journal);
     for (const hostId of change.hostIds) this.#outdated.set(hostId, change.covered);
   }

@@ -7,6 +7,7 @@ import type { FollowedJournal } from "./followed-journal.ts";
 import { Follower, type FollowerDeps } from "./follower.ts";
 import { emptyMark, type JournalMark, journalName, markOf, writerOf } from "./journal-mark.ts";
 import type { MemberState, Roster } from "./membership.ts";
+import { commitsOf } from "./own-commits.ts";
 import { Rounds } from "./rounds.ts";
 import type { Session } from "./session.ts";
 import { flushShared, type SharedFlushDeps } from "./shared-flush.ts";
@@ -44,7 +45,7 @@ export class Peers {
   readonly follower: Follower;
   readonly #deps: PeersDeps;
   readonly #sweeper: Sweeper;
-  readonly #adoptions = new Rounds(() => this.#adoptOrphans());
+  readonly #adoptions = new Rounds(() => this.#adoptOrphans(false));
   readonly #sweeps = new Rounds(() => this.#sweep());
   /** The work that the heartbeats have started, by kind. */
   readonly #background = new Map<string, Promise<void>>();
@@ -56,15 +57,22 @@ export class Peers {
   /** Undefined once the store accounts for all that it knew. */
   #predecessor: Predecessor | undefined;
   #isBehindPredecessor = false;
+  /** For each lossy journal of a former member, the heartbeat at which this process first had to adopt it. */
+  readonly #lossySince = new WeakMap<FollowedJournal, number>();
+  #beats = 0;
+  /** The names of the journals that the predecessor has written. */
+  readonly #inherited: readonly string[];
 
   constructor(deps: PeersDeps, journals: ReadonlyMap<string, JournalRecord>) {
     const { memberId, log, membership, fail } = deps.session;
     const isLocked = (): boolean => membership.isLocked;
     this.#deps = deps;
     this.#predecessor = deps.predecessor;
+    this.#inherited = [...(deps.predecessor?.commits.keys() ?? [])];
     this.follower = new Follower(
       { ...deps, memberId, log, head: deps.journal.head, isLocked, fail },
       journals,
+      deps.predecessor?.commits ?? new Map(),
     );
     this.#sweeper = new Sweeper(deps);
   }
@@ -89,17 +97,18 @@ export class Peers {
     if (former !== undefined)
       await succeed({ ...this.#deps, follower: this.follower }, former, this.#isBehindPredecessor);
     this.#predecessor = undefined;
+    former?.commits.clear();
+    if (former !== undefined) this.#start("adopt", () => this.#adoptions.run());
   }
 
   /** Applies all that the others have acknowledged (P5). @throws {StoreError} STORE_UNAVAILABLE if reads might lack some of it */
   async catchUp(): Promise<void> {
-    const { session } = this.#deps;
     if (this.#predecessor !== undefined && this.#isBehindPredecessor)
       throw new StoreError(
         "STORE_UNAVAILABLE",
         "the server has lost earlier writes, which are being restored",
       );
-    await session.catchUp();
+    await this.#deps.session.catchUp();
   }
 
   /** See {@link MemberState}. */
@@ -166,7 +175,7 @@ export class Peers {
         const { others } = await membership.beat();
         return asked.every((memberId) => others.get(memberId)?.fulfilled.includes(id) ?? true);
       });
-      await this.#adoptions.run();
+      await this.#adoptOrphans(true);
       await task();
     } finally {
       this.#requests.delete(id);
@@ -187,7 +196,7 @@ export class Peers {
   async #beat(): Promise<void> {
     const { storage, session, deleter, cache, wait, signal } = this.#deps;
     const { membership } = session;
-    for (let count = 1; !signal.aborted; count++) {
+    while (!signal.aborted) {
       try {
         await wait(storage.times.followMs, signal);
         await membership.beat();
@@ -196,18 +205,20 @@ export class Peers {
         // Reads and writes report a storage that cannot be reached.
         continue;
       }
+      const count = ++this.#beats;
       this.#start("follow", () => session.catchUp().catch(() => {}));
       if (this.#othersRequests.some((id) => !this.#fulfilled.includes(id)))
         this.#start("fulfil", () => this.#fulfil());
       if (cache.isFull) this.#start("evict", () => cache.makeRoom([], true));
       if (count % beats.ofCheck === 0) this.#start("check", () => this.#checkJournal().catch(() => {}));
       if (count % beats.ofUpkeep === 0) this.#start("blobs", () => this.#sweeper.check().catch(() => {}));
-      // One process is enough for the rest.
-      const { others } = membership.roster;
-      if ([...others.keys()].some((memberId) => memberId < session.memberId)) continue;
-      if (count % beats.ofCheck === 0 && this.#orphans([...this.follower.journals.values()]).length > 0)
+      // One process is enough for the rest, but another may be the only one that has a journal in memory.
+      const isFirst = [...membership.roster.others.keys()].every((memberId) => memberId > session.memberId);
+      const orphans = this.#orphans([...this.follower.journals.values()]);
+      const isEager = isFirst || orphans.some(({ name }) => this.#inherited.includes(name));
+      if (orphans.length > 0 && count % (isEager ? beats.ofCheck : beats.ofUpkeep) === 0)
         this.#start("adopt", () => this.#adoptions.run());
-      if (count % beats.ofUpkeep !== 0) continue;
+      if (!isFirst || count % beats.ofUpkeep !== 0) continue;
       this.#start("sweep", () => this.#sweeps.run());
       if (this.#othersDeleting === undefined) this.#start("delete", () => deleter.finish());
     }
@@ -247,13 +258,23 @@ export class Peers {
     return journals.filter(({ name }) => !others.has(writerOf(name)));
   }
 
-  async #adoptOrphans(): Promise<void> {
+  /** @param needsAll - whether it must not wait for a writer that may still have more */
+  async #adoptOrphans(needsAll: boolean): Promise<void> {
     const { session } = this.#deps;
     await session.catchUp();
     // A writer joins before it lists a journal, so the roster must be the newer of the two.
     const journals = [...this.follower.journals.values()];
     if (journals.length > 0) await session.membership.beat();
-    for (const journal of this.#orphans(journals)) await this.#adopt(journal);
+    for (const journal of this.#orphans(journals))
+      if (needsAll || !this.#mayBeRescued(journal)) await this.#adopt(journal);
+  }
+
+  /** Whether a journal lacks commits that its writer may still have in memory, because it is opening the store again. */
+  #mayBeRescued(journal: FollowedJournal): boolean {
+    const { followMs, silentMs } = this.#deps.storage.times;
+    if (journal.loss === undefined || !journal.mark?.isFinal) return false;
+    if (!this.#lossySince.has(journal)) this.#lossySince.set(journal, this.#beats);
+    return (this.#beats - this.#lossySince.get(journal)!) * followMs < silentMs;
   }
 
   async #adopt(journal: FollowedJournal): Promise<void> {
@@ -291,7 +312,7 @@ export class Peers {
 
   /** Leaves the others, when nothing more is written. @returns what the next opening has to know */
   async leave(): Promise<Predecessor> {
-    const { session, storeId, segments, deleter, now } = this.#deps;
+    const { session, storeId, journal, segments, deleter, now } = this.#deps;
     const { memberId, log, membership } = session;
     const state = this.state(true);
     await membership.leave(state);
@@ -306,6 +327,7 @@ export class Peers {
         state,
         cursor: log.newest,
         journals,
+        commits: new Map(journal.head.generations.map((one) => [journalName(memberId, one), commitsOf(one)])),
         segments: segments.all.map(recordOfSegment),
         replaced: [...log.replaced.values()],
         deletedMs: deleter.deletedMs,

@@ -13,6 +13,8 @@ export interface Change {
   readonly author: string;
   /** Whether it was made under the lock. */
   readonly isBatch: boolean;
+  /** Whether it adds, hides or loses samples. A flush or a merge only moves them. */
+  readonly affectsReads: boolean;
   /** The keys in Latin-1, with their payloads, or with null where they were deleted. The records of hosts are not among them. */
   readonly records: readonly (readonly [key: string, payload: unknown])[];
   /** The hosts whose records have changed in a way that the journals do not show. */
@@ -77,6 +79,7 @@ export class SharedLog {
     const change: Change = {
       author: memberId,
       isBatch: batch !== undefined,
+      affectsReads: affectsReads(operations),
       records: operations.filter(({ key }) => key[0] !== space.latest).map(recordOf),
       hostIds,
       covered: hostIds.length > 0 ? this.covered : {},
@@ -116,6 +119,14 @@ export class SharedLog {
     }
     if (this.#applied.index < written.index) throw fail("lost");
   }
+}
+
+function affectsReads(operations: readonly Operation[]): boolean {
+  const ofSegments = operations.filter(({ key }) => key[0] === space.segment);
+  const moved = ofSegments.filter((one) => one.type === "put" && one.isImplied).length;
+  const puts = ofSegments.filter(({ type }) => type === "put").length;
+  if (ofSegments.length > 0 && (moved === 0 || moved < puts)) return true;
+  return operations.some(({ key }) => key[0] === space.journalDamage || key[0] === space.removal);
 }
 
 function recordOf(operation: Operation): Change["records"][number] {

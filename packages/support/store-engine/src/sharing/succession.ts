@@ -18,7 +18,7 @@ import type { Follower } from "./follower.ts";
 import { type JournalMark, sharedLoss } from "./journal-mark.ts";
 import type { MemberState } from "./membership.ts";
 import { type JournalRecord, journalKey, namedRecords, type Replaced } from "./shared-records.ts";
-import type { LogCursor, SharedStorage } from "./shared-storage.ts";
+import type { Commit, LogCursor, SharedStorage } from "./shared-storage.ts";
 
 /** What an opening leaves to the next one of its process. */
 export interface Predecessor {
@@ -29,6 +29,8 @@ export interface Predecessor {
   readonly cursor: LogCursor;
   /** The marks of all unflushed journals, by name. */
   readonly journals: ReadonlyMap<string, JournalMark>;
+  /** The acknowledged commits of its own journals, which their server may have lost. The successor frees them. */
+  readonly commits: Map<string, readonly Commit[]>;
   readonly segments: readonly SegmentRecord[];
   /** What its newest segments were made from. */
   readonly replaced: readonly Replaced[];

@@ -1,3 +1,4 @@
+import { StoreError } from "@mon/store";
 import { Catalogue } from "@mon/store/internal";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Database } from "../database/database.ts";
@@ -50,24 +51,19 @@ export class Sweeper {
     if (this.#nextChecked >= all.length) this.#nextChecked = 0;
     const some = all.slice(this.#nextChecked, this.#nextChecked + checkedMax);
     this.#nextChecked += checkedMax;
-    for (const segment of some) await this.#isSound(segment);
+    for (const segment of some) await this.#isSound(segment).catch(skipUnavailable);
   }
 
   /** The contents must be up to date. */
   async sweep(): Promise<void> {
-    const { storage, session, batches, segments, now, signal } = this.#deps;
+    const { session, batches, segments, signal } = this.#deps;
     const { others } = await session.membership.beat();
     const pinned = new Set([segments.stillRead, ...Array.from(others.values(), (one) => one.pinned)].flat());
     const names = await segments.blobs.list();
     const swept: Replaced[] = [];
     for (const replaced of await this.#replaced()) {
       signal.throwIfAborted();
-      if (!(await this.#secureOutputs(replaced))) continue;
-      if (Math.abs(now() - replaced.sinceMs) < storage.times.keptMs) continue;
-      if (replaced.segments.some(({ info }) => pinned.has(info.name))) continue;
-      if (replaced.journal !== undefined) await storage.removeJournal(replaced.journal.name);
-      for (const { info } of replaced.segments) await segments.blobs.remove(info.name);
-      swept.push(replaced);
+      if (await this.#remove(replaced, pinned).catch(skipUnavailable)) swept.push(replaced);
     }
     if (swept.length > 0) {
       await session.locked(() =>
@@ -78,6 +74,17 @@ export class Sweeper {
     }
     const gone = new Set(swept.flatMap((replaced) => replaced.segments.map(({ info }) => info.name)));
     await this.#removeUnlisted(names.filter((name) => !gone.has(name)));
+  }
+
+  /** @returns whether its time has come */
+  async #remove(replaced: Replaced, pinned: ReadonlySet<string>): Promise<boolean> {
+    const { storage, segments, now } = this.#deps;
+    if (!(await this.#secureOutputs(replaced))) return false;
+    if (Math.abs(now() - replaced.sinceMs) < storage.times.keptMs) return false;
+    if (replaced.segments.some(({ info }) => pinned.has(info.name))) return false;
+    if (replaced.journal !== undefined) await storage.removeJournal(replaced.journal.name);
+    for (const { info } of replaced.segments) await segments.blobs.remove(info.name);
+    return true;
   }
 
   /** Reads the records, and then the log, so that the list of segments has all their outputs. */
@@ -177,7 +184,13 @@ export class Sweeper {
     await session.locked(async () => {
       const { others } = session.membership.roster;
       if (session.isMerging || [...others.values()].some(({ isMerging }) => isMerging)) return;
-      for (const name of await unlisted(old)) await segments.blobs.remove(name);
+      for (const name of await unlisted(old)) await segments.blobs.remove(name).catch(skipUnavailable);
     });
   }
+}
+
+/** A server that is down must not hold up the work on the others. The next round tries again. */
+function skipUnavailable(error: unknown): undefined {
+  if (!(error instanceof StoreError && error.code === "STORE_UNAVAILABLE")) throw error;
+  return undefined;
 }
