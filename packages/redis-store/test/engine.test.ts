@@ -226,17 +226,20 @@ it("makes a lost segment again from its journal, without what was deleted since 
   expect(await process.read()).toEqual({ values: [2], isPartial: false });
 });
 
-it("makes a lost segment again from the inputs of its merge", async () => {
-  const process = await start();
-  for (const second of [1, 2]) await writeAndFlush(process, second);
-  const inputs = await keysOf("blob");
-  await process.store.pack(allTime.endMs);
-  await server.redis.del((await keysOf("blob")).filter((key) => !inputs.includes(key)));
-  await sweep(process);
-  await sweep(process);
-  expect(await keysOf("blob")).toHaveLength(1);
-  expect(await process.read()).toEqual({ values: [1, 2], isPartial: false });
-});
+it.each([2, 1])(
+  "makes a lost segment again from the inputs of its merge, of which %i exist",
+  async (left) => {
+    const process = await start();
+    for (const second of [1, 2]) await writeAndFlush(process, second);
+    const inputs = (await keysOf("blob")).slice(0, left);
+    await process.store.pack(allTime.endMs);
+    await server.redis.del((await keysOf("blob")).filter((key) => !inputs.includes(key)));
+    for (let round = 0; round < 3; round++) await sweep(process);
+    expect(await keysOf("blob")).toHaveLength(1);
+    expect(await keysOf("journal")).toHaveLength(1);
+    expect(await process.read()).toEqual({ values: [1, 2], isPartial: false });
+  },
+);
 
 it("reports a segment as damaged if it is lost after its journal was deleted", async () => {
   const process = await start();

@@ -4,6 +4,7 @@ import type { BatchLog } from "../database/batch-log.ts";
 import type { Database } from "../database/database.ts";
 import { space } from "../database/key.ts";
 import type { BufferPool } from "../journal/buffer-pool.ts";
+import type { MergeInput } from "../merge/merge-segments.ts";
 import type { Merger } from "../merge/merger.ts";
 import type { SegmentInfo } from "../segments/format.ts";
 import { unreadableFile } from "../segments/segment-file.ts";
@@ -61,9 +62,10 @@ export class Sweeper {
     const pinned = new Set([segments.stillRead, ...Array.from(others.values(), (one) => one.pinned)].flat());
     const names = await segments.blobs.list();
     const swept: Replaced[] = [];
-    for (const replaced of await this.#replaced()) {
+    const all = await this.#replaced();
+    for (const replaced of all) {
       signal.throwIfAborted();
-      if (await this.#remove(replaced, pinned).catch(skipUnavailable)) swept.push(replaced);
+      if (await this.#remove(replaced, all, pinned).catch(skipUnavailable)) swept.push(replaced);
     }
     if (swept.length > 0) {
       await session.locked(() =>
@@ -77,11 +79,15 @@ export class Sweeper {
   }
 
   /** @returns whether its time has come */
-  async #remove(replaced: Replaced, pinned: ReadonlySet<string>): Promise<boolean> {
+  async #remove(replaced: Replaced, all: readonly Replaced[], pinned: ReadonlySet<string>): Promise<boolean> {
     const { storage, segments, now } = this.#deps;
-    if (!(await this.#secureOutputs(replaced))) return false;
+    if (!(await this.#secureOutputs(replaced, all))) return false;
     if (Math.abs(now() - replaced.sinceMs) < storage.times.keptMs) return false;
     if (replaced.segments.some(({ info }) => pinned.has(info.name))) return false;
+    // An output that was merged since may be needed to make the result of that merge again.
+    for (const { info } of all.flatMap((other) => other.segments))
+      if (replaced.outputs.includes(info.name) && !(await storage.hasBlob(info.name, info.bytes)))
+        return false;
     if (replaced.journal !== undefined) await storage.removeJournal(replaced.journal.name);
     for (const { info } of replaced.segments) await segments.blobs.remove(info.name);
     return true;
@@ -96,9 +102,9 @@ export class Sweeper {
   }
 
   /** Makes the lost outputs again, where that is possible. @returns false if the record has changed */
-  async #secureOutputs(replaced: Replaced): Promise<boolean> {
+  async #secureOutputs(replaced: Replaced, all: readonly Replaced[]): Promise<boolean> {
     for (const segment of this.#deps.segments.all.filter(({ info }) => replaced.outputs.includes(info.name)))
-      if (!(await this.#isSound(segment)) && (await this.#repair(replaced, segment))) return false;
+      if (!(await this.#isSound(segment)) && (await this.#repair(replaced, all, segment))) return false;
     return true;
   }
 
@@ -116,11 +122,9 @@ export class Sweeper {
   }
 
   /** Replaces a segment by a new one from the same sources, with all that was hidden in it since. @returns whether it could */
-  async #repair(replaced: Replaced, lost: Segment): Promise<boolean> {
+  async #repair(replaced: Replaced, all: readonly Replaced[], lost: Segment): Promise<boolean> {
     const { session, batches, segments, merger, now, onChange } = this.#deps;
-    const infos = await this.#rebuild(replaced, lost.info);
-    const info = infos.find(({ startHour }) => startHour === lost.info.startHour);
-    await merger.removeUnlisted(infos.filter((other) => other !== info));
+    const info = await this.#rebuild(all, lost.info);
     if (info === undefined) return false;
     await session.locked(async () => {
       if (!segments.all.includes(lost)) return await merger.removeUnlisted([info]);
@@ -142,17 +146,45 @@ export class Sweeper {
     return true;
   }
 
-  /** @returns no segments if the sources are lost too */
-  async #rebuild({ journal, segments }: Replaced, lost: SegmentInfo): Promise<readonly SegmentInfo[]> {
-    const { merger, buffers } = this.#deps;
-    if (journal === undefined) {
-      const inputs = segments.map(({ info, trimmedMs = Number.NEGATIVE_INFINITY, removed, deletions }) => ({
-        info,
-        hidden: { trimmedMs, removed: new Map(removed) },
-        deletions,
-      }));
+  /** Writes a segment again, without listing it. @returns undefined if its sources are lost too */
+  async #rebuild(all: readonly Replaced[], lost: SegmentInfo): Promise<SegmentInfo | undefined> {
+    const sources = all.find(({ outputs }) => outputs.includes(lost.name));
+    if (sources === undefined) return undefined;
+    const infos = await (sources.journal === undefined
+      ? this.#mergeAgain(all, sources.segments, lost)
+      : this.#flushAgain(sources.journal, lost));
+    const info = infos.find(({ startHour }) => startHour === lost.startHour);
+    await this.#deps.merger.removeUnlisted(infos.filter((other) => other !== info));
+    return info;
+  }
+
+  /** A merge often follows a flush at once, so the same failover may have taken one of its inputs. */
+  async #mergeAgain(
+    all: readonly Replaced[],
+    sources: Replaced["segments"],
+    lost: SegmentInfo,
+  ): Promise<readonly SegmentInfo[]> {
+    const { storage, merger } = this.#deps;
+    const inputs: MergeInput[] = [];
+    const rebuilt: SegmentInfo[] = [];
+    try {
+      for (const { info: old, trimmedMs = Number.NEGATIVE_INFINITY, removed, deletions } of sources) {
+        const info = (await storage.hasBlob(old.name, old.bytes)) ? old : await this.#rebuild(all, old);
+        if (info === undefined) return [];
+        if (info !== old) rebuilt.push(info);
+        inputs.push({ info, hidden: { trimmedMs, removed: new Map(removed) }, deletions });
+      }
       return await merger.buildMerged(inputs, lost.level);
+    } finally {
+      await merger.removeUnlisted(rebuilt);
     }
+  }
+
+  async #flushAgain(
+    journal: NonNullable<Replaced["journal"]>,
+    lost: SegmentInfo,
+  ): Promise<readonly SegmentInfo[]> {
+    const { merger, buffers } = this.#deps;
     const source = new FollowedJournal(this.#deps, journal.name, 0, {
       catalogue: new Catalogue(),
       admit: async (_generation, _hostIds, add) => void add(),
