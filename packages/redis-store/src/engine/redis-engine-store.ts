@@ -16,7 +16,8 @@ export class RedisEngineStore extends EngineStore implements CompleteStore {
   /** @throws {RangeError} when an option is out of range */
   constructor(deps: RedisEngineStoreDeps) {
     const backend = new RedisBackend(deps);
-    super(deps, backend);
+    // A failover takes seconds, and an attempt before its end costs one command.
+    super({ ...deps, options: { reopenDelayMsMax: 1_000, ...deps.options } }, backend);
     this.#backend = backend;
   }
 

@@ -269,10 +269,13 @@ export class ContentsKeeper {
       this.#logIfWritable();
       return true;
     } catch (error) {
+      const known = this.#outage?.reason;
       if (this.#outage !== undefined) {
         this.#outage.reason = `${this.#outage.failure}; on reopening: ${failureOf(error, directory).message}`;
       }
-      logger?.warn({ directory, error }, "the directory cannot be written yet");
+      // A shared store is tried every second.
+      const isRepeated = this.#contents?.peers !== undefined && this.#outage?.reason === known;
+      if (!isRepeated) logger?.warn({ directory, error }, "the directory cannot be written yet");
       return false;
     }
   }

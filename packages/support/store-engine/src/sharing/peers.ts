@@ -39,7 +39,7 @@ const beats = { ofCheck: 4, ofUpkeep: 40 } as const;
 
 /**
  * Does what a process owes the others of a shared store: it follows them, flushes its journal when one asks for that, and adopts
- * the journals of those that are gone. docs/formats/redis.md describes the protocol.
+ * the journals of those that are gone.
  */
 export class Peers {
   readonly follower: Follower;
