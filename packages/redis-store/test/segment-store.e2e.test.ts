@@ -184,3 +184,21 @@ it.each(["SIGKILL", "SIGSTOP"] as const)(
   },
   120_000,
 );
+
+it("avoids a full primary, and refuses reports only when that of the journals is full", async () => {
+  await using deployment = await startDeployment("cluster", { clusterReplicas: 0 });
+  const [full, , ofJournals] = deployment.servers;
+  const opened = await openStore({ servers: optionsOf(deployment), options: { retentionMs: 99 * dayMs } });
+  await admin(full!, "CONFIG", "SET", "maxmemory", "1");
+  await opened.checkForLosses();
+  for (let days = 0; days < 12; days++) {
+    await store(opened, report("h", nowMs - days * dayMs, { a: days }));
+    await opened.pack(allTime.endMs);
+  }
+  expect(await admin(full!, "KEYS", "monitor:blob:*")).toEqual([]);
+  await admin(ofJournals!, "CONFIG", "SET", "maxmemory", "1");
+  await opened.checkForLosses();
+  expect(await opened.write([report("h", nowMs + 1, { a: 1 })])).toMatchObject([
+    { status: "retry", reason: expect.stringContaining(`:${ofJournals!.port} is out of memory`) },
+  ]);
+}, 120_000);

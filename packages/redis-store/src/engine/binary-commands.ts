@@ -77,6 +77,14 @@ export class BinaryCommands {
     return repliesOf(await this.#servers.read([{ ...this.#batchOf(tag, commands), isTransient: true }]));
   }
 
+  /** Returns the name of the primary. */
+  primaryOf(tag: string): string | undefined {
+    const slot = slotOfPlace(tag);
+    return this.#servers
+      .primaries()
+      .find(({ slots }) => slots.some(([first, last]) => first <= slot && slot <= last))?.name;
+  }
+
   /** Whether there is an open connection to the primary. */
   isReachable(tag: string): boolean {
     return this.#servers.incarnation(slotOfPlace(tag)) !== 0;

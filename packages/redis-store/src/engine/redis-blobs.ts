@@ -17,7 +17,7 @@ import type { StoreAccess } from "./manifest.ts";
 export const partBytes: number = 256 * 1024 - 64;
 /** A name begins with the time, so that names sort by age. Random digits follow, so that none is used again after a failover. */
 const nameDigits = { time: 13, random: 12 } as const;
-/** The number of names that are tried to find one on a reachable primary. */
+/** The number of names that are tried to find one on a suitable primary. */
 const placementsMax = 64;
 /** The number of parts that one exchange deletes. */
 const deletedPartsMax = 64;
@@ -26,6 +26,8 @@ const deletedPartsMax = 64;
 export interface BlobPolicy {
   /** Returns when a new blob expires, or infinity. */
   expiryOfBlob(name: string): number;
+  /** Whether the primary of a hash tag can take a new blob. */
+  hasRoom(place: string): boolean;
   /** Returns the memory that a merge may take. */
   freeBytes(): number;
   /** Returns how long a replica may have been silent, if the caller's query may use replicas. */
@@ -136,12 +138,13 @@ export class RedisBlobs implements Blobs, BlobParts {
     return { bytes, modifiedMs: Number(name.slice(0, nameDigits.time)) };
   }
 
-  /** Avoids the primaries that are down. */
+  /** Avoids the primaries that are down or full. */
   jobName(): string {
     const time = String(Math.max(0, Math.floor(this.#now()))).padStart(nameDigits.time, "0");
     for (let attempt = 1; ; attempt++) {
       const name = time + String(randomInt(10 ** nameDigits.random)).padStart(nameDigits.random, "0");
-      if (attempt === placementsMax || this.isReachable(name)) return name;
+      if (attempt === placementsMax) return name;
+      if (this.isReachable(name) && (this.#policy?.hasRoom(placeOfBlob(name)) ?? true)) return name;
     }
   }
 

@@ -47,7 +47,11 @@ export class SegmentServices implements StoreServices {
   }
 
   createReserve(deps: ReserveDeps): MemoryReserve {
-    this.#reserve = new MemoryReserve({ ...deps, memory: () => this.connection?.watch.guard.memory ?? [] });
+    this.#reserve = new MemoryReserve({
+      ...deps,
+      memory: () => this.connection?.watch.guard.memory ?? [],
+      ofJournals: () => this.connection?.commands.primaryOf(manifestTag),
+    });
     return this.#reserve;
   }
 
@@ -58,6 +62,10 @@ export class SegmentServices implements StoreServices {
 
   journalLifetimeMs(): number {
     return this.connection!.expiry.lifetimeMs([]);
+  }
+
+  hasRoom(place: string): boolean {
+    return this.#reserve?.hasRoom(this.connection?.commands.primaryOf(place)) ?? true;
   }
 
   freeBytes(): number {
