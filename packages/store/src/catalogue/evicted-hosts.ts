@@ -41,14 +41,14 @@ export class EvictedHosts {
   /** For each place, the host's share of {@link metrics}, as pairs of a variant number and a count. Similar hosts share the array. */
   readonly #counted: Int32Array[] = [];
   readonly #lists = new SharedLists();
-  /** For each place, how many series have a label `instance`, if any do; see {@link SeriesLimits}. */
-  readonly #withInstance = new Map<number, number>();
   /** For each place, how many series had ended when the host was last seen, if any had. */
   readonly #ended = new Map<number, SeriesCounts>();
   #lastSeenMs = new Float64Array(capacityMin);
   #firstSeenMs = new Float64Array(capacityMin);
   #oldestMs = new Float64Array(capacityMin);
   #seriesCounts = new Uint32Array(capacityMin);
+  /** How many series have a label `instance`; see {@link SeriesLimits}. */
+  #withInstance = new Uint32Array(capacityMin);
   #series = 0;
   /** No host was seen after this time. It does not decrease when a host is removed. */
   #seenMsMax = Number.NEGATIVE_INFINITY;
@@ -95,14 +95,14 @@ export class EvictedHosts {
     const place = this.#free.pop() ?? this.#ids.length;
     if (ended !== undefined && ended.size > 0)
       this.#ended.set(place, { size: ended.size, withInstance: ended.withInstance });
-    this.#counted[place] = this.#count(place, series);
     this.#put(place, outline);
+    this.#counted[place] = this.#count(place, series);
   }
 
   #count(place: number, series: Iterable<Series>): Int32Array {
     const counts = new Map<number, number>();
     for (const one of series) {
-      if (hasInstance(one)) this.#withInstance.set(place, (this.#withInstance.get(place) ?? 0) + 1);
+      if (hasInstance(one)) this.#withInstance[place]!++;
       const number = this.metrics.add(one, 1);
       counts.set(number, (counts.get(number) ?? 0) + 1);
     }
@@ -129,6 +129,7 @@ export class EvictedHosts {
     this.#firstSeenMs = grown(this.#firstSeenMs, new Float64Array(capacity));
     this.#oldestMs = grown(this.#oldestMs, new Float64Array(capacity));
     this.#seriesCounts = grown(this.#seriesCounts, new Uint32Array(capacity));
+    this.#withInstance = grown(this.#withInstance, new Uint32Array(capacity));
   }
 
   /** Records when a host's metadata was set. A host without series is kept until a trim passes that time. */
@@ -157,7 +158,7 @@ export class EvictedHosts {
     const counted = this.#counted[place] ?? nothing;
     for (let i = 0; i < counted.length; i += 2) this.metrics.subtract(counted[i]!, counted[i + 1]!);
     this.#counted[place] = nothing;
-    this.#withInstance.delete(place);
+    this.#withInstance[place] = 0;
     this.#ended.delete(place);
     this.#places.delete(hostId);
     this.#ordered.drop();
@@ -241,7 +242,7 @@ export class EvictedHosts {
     const limitMin = Math.min(limits.maxSeriesPerHost, limits.maxSeriesPerSource);
     for (let place = 0; place < this.#ids.length; place++) {
       if (this.#seriesCounts[place]! <= limitMin || this.#ids[place] === undefined) continue;
-      const counts = { size: this.#seriesCounts[place]!, withInstance: this.#withInstance.get(place) ?? 0 };
+      const counts = { size: this.#seriesCounts[place]!, withInstance: this.#withInstance[place]! };
       over += new SeriesRoom(counts, limits, this.#ended.get(place)).excess;
     }
     return over;
