@@ -23,6 +23,8 @@ interface Waiting {
 const entryBytes = 64;
 /** A generation has room for this many fragments at first. The next is `factor` times as large if it fills within `withinMs`. */
 const growth = { fragmentsMin: 16_384, factor: 4, withinMs: 600_000 } as const;
+/** A fragment with more refused samples is not remembered. */
+const refusedSamplesMax = 8;
 /** The handle that means "not found". */
 const none = -1;
 
@@ -84,7 +86,7 @@ export class Deduplicator {
     return this.#current.add(fragment, hash);
   }
 
-  /** Returns the write result of a fragment, or undefined until it is known. */
+  /** Returns the write result of a fragment that {@link find} has returned, or undefined until it is known. */
   fateOf(handle: number): WriteFate | undefined {
     return this.#generationOf(handle)?.fateOf(handle);
   }
@@ -137,6 +139,8 @@ class Generation {
   readonly #timestamps: Float64Array;
   readonly #hostIds = new Pages<string>();
   readonly #fates = new Pages<WriteFate | undefined>();
+  /** Equal results share this object. */
+  #lastFate: Extract<WriteFate, { status: "stored" }> | undefined;
 
   /** @param capacity - the maximum number of fragments */
   constructor(start: number, capacity: number) {
@@ -203,9 +207,19 @@ class Generation {
 
   settle(handle: number, fate: WriteFate): void {
     const index = handle - this.#start;
-    this.#fates.set(index, fate);
-    // NaN equals no timestamp, so `find` no longer returns this fragment. A delete may end a conflict at any time.
-    if (fate.status !== "stored" || fate.conflicts !== undefined) this.#timestamps[index] = Number.NaN;
+    // A delete may end a conflict at any time.
+    if (fate.status !== "stored" || fate.conflicts !== undefined || isLarge(fate)) {
+      // NaN equals no timestamp, so `find` no longer returns this fragment.
+      this.#timestamps[index] = Number.NaN;
+      return;
+    }
+    const last = this.#lastFate;
+    const isEqual =
+      last?.durability === fate.durability &&
+      last.copies === fate.copies &&
+      last.refusedSamples === fate.refusedSamples;
+    if (!isEqual) this.#lastFate = fate;
+    this.#fates.set(index, this.#lastFate);
   }
 
   #isSame(index: number, fragment: RepeatKey): boolean {
@@ -216,6 +230,11 @@ class Generation {
       this.#hostIds.at(index) === fragment.hostId
     );
   }
+}
+
+/** Whether a result would take many times the memory of an entry. */
+function isLarge({ refusedSamples, memoryReason }: Extract<WriteFate, { status: "stored" }>): boolean {
+  return memoryReason !== undefined || (refusedSamples?.length ?? 0) > refusedSamplesMax;
 }
 
 /** Number of items in a page. */

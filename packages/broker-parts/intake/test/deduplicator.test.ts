@@ -51,7 +51,9 @@ describe("a deduplicator", () => {
             deduplicator.settle(flight, step.fate);
             // After a clear, the key may belong to a later write, and this one is forgotten.
             const isKnown = known.get(keyOf(of)) === flight;
-            expect(deduplicator.fateOf(flight)).toBe(isKnown ? step.fate : undefined);
+            expect(deduplicator.fateOf(flight)).toBe(
+              isKnown ? step.fate : undefined === retry ? undefined : isKnown ? step.fate : undefined,
+            );
             if (step.fate !== stored && isKnown) known.delete(keyOf(of));
           } else {
             deduplicator.clear();
@@ -130,4 +132,27 @@ describe("a deduplicator", () => {
     deduplicator.settle(flight, stored);
     expect((await Promise.all(outcomes)).map(({ samplesStored }) => samplesStored)).toEqual([1, 2]);
   });
+});
+
+it("keeps no result that lists many refused samples, and one object for equal results", () => {
+  const deduplicator = new Deduplicator(bytesMax);
+  const fates: WriteFate[] = [
+    { status: "rejected", reason: "full", refusedSamples: [0] },
+    { status: "stored", durability: "fsync", copies: 2, refusedSamples: [...Array(9).keys()] },
+    { status: "stored", durability: "fsync", copies: 2 },
+    { status: "stored", durability: "fsync", copies: 2 },
+    { status: "stored", durability: "fsync", copies: 1 },
+  ];
+  const kept = fates.map((fate, id) => {
+    const handle = deduplicator.add(fragment("h", 0, id));
+    deduplicator.settle(handle, fate);
+    return [deduplicator.find(fragment("h", 0, id)) === handle, fates.indexOf(deduplicator.fateOf(handle)!)];
+  });
+  expect(kept).toEqual([
+    [false, -1],
+    [false, -1],
+    [true, 2],
+    [true, 2],
+    [true, 4],
+  ]);
 });
