@@ -51,9 +51,7 @@ describe("a deduplicator", () => {
             deduplicator.settle(flight, step.fate);
             // After a clear, the key may belong to a later write, and this one is forgotten.
             const isKnown = known.get(keyOf(of)) === flight;
-            expect(deduplicator.fateOf(flight)).toBe(
-              isKnown ? step.fate : undefined === retry ? undefined : isKnown ? step.fate : undefined,
-            );
+            expect(deduplicator.fateOf(flight)).toBe(isKnown && step.fate === stored ? stored : undefined);
             if (step.fate !== stored && isKnown) known.delete(keyOf(of));
           } else {
             deduplicator.clear();
