@@ -33,7 +33,7 @@ export function RuleList(): VNode {
   return <Loaded query={useRuleGroups()}>{(rules) => <FilteredRules {...rules} />}</Loaded>;
 }
 
-function FilteredRules({ groups, problems, missingBrokerIds }: ListRuleGroupsResponse): VNode {
+function FilteredRules({ groups, problems, missingBrokerIds, missing }: ListRuleGroupsResponse): VNode {
   const t = useMessages(messages);
   const { params, setParams } = useRoute();
   const [search, problemsOnly] = [params.get("q") ?? "", params.has("problems")];
@@ -87,7 +87,7 @@ function FilteredRules({ groups, problems, missingBrokerIds }: ListRuleGroupsRes
           </ButtonLink>
         )}
       </div>
-      <PartialResult warnings={missingBrokerIds.map(t.brokerMissing)} />
+      <PartialResult warnings={[...missingBrokerIds.map(t.brokerMissing), ...missing]} />
       {problems.map((problem) => (
         <Notice key={problem} tone="bad" title={t.rules.fileProblem}>
           {problem}

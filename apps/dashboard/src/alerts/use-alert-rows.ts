@@ -34,6 +34,7 @@ export function useAlertRows(hostId = ""): Query<AlertRows> {
     if (rows.length === 0 && history.isLoading) return undefined;
     const warnings = [
       ...rules.data.missingBrokerIds.map(t.brokerMissing),
+      ...rules.data.missing,
       ...missing,
       ...(omittedPeriods > 0 ? [t.list.omitted(omittedPeriods)] : []),
       ...(history.error !== undefined && rules.error === undefined ? [history.error.rawMessage] : []),

@@ -61,12 +61,15 @@ export async function fetchGroups(context: Context): Promise<ListRuleGroupsRespo
 /** Returns notes on the brokers that did not respond, and on problems with rules. */
 export function notesOf({
   missingBrokerIds,
+  missing = [],
   problems,
-}: Pick<ListRuleGroupsResponse, "missingBrokerIds" | "problems">): string[] {
-  const missing = missingBrokerIds.map(
+}: Pick<ListRuleGroupsResponse, "missingBrokerIds" | "problems"> & {
+  readonly missing?: readonly string[];
+}): string[] {
+  const absent = missingBrokerIds.map(
     (id) => `broker ${printable(id)} does not answer, and its alerts are missing`,
   );
-  return [...missing, ...problems.map(printable)];
+  return [...absent, ...[...missing, ...problems].map(printable)];
 }
 
 function activeAlerts({ groups, postedAlerts }: ListRuleGroupsResponse): Alert[] {

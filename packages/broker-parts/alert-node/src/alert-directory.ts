@@ -25,7 +25,16 @@ export interface AllAlerts extends OwnAlerts {
   readonly posted: readonly MessageInitShape<typeof AlertSchema>[];
   /** Brokers that did not answer. */
   readonly missingBrokerIds: readonly string[];
+  /** Says which groups no broker has listed although all have answered, because they are moving to another owner. */
+  readonly gaps: readonly string[];
 }
+
+export interface GroupName {
+  readonly file: string;
+  readonly name: string;
+}
+
+const namedGroupsMax = 3;
 
 const timeoutMs = 3_000;
 
@@ -39,12 +48,17 @@ export interface AlertsRequest {
   readonly loadRules?: boolean;
 }
 
-/** Collects and merges the alerts of all active brokers. */
+/**
+ * Collects and merges the alerts of all active brokers.
+ *
+ * @param expected - returns the groups that one of them should have
+ */
 export async function collectAlerts(
   nodeId: string,
   own: Promise<OwnAlerts>,
   cluster: AlertCluster | undefined,
   request: AlertsRequest = {},
+  expected: () => readonly GroupName[] = () => [],
 ): Promise<Omit<AllAlerts, "posted">> {
   const peers = alertPeers(cluster, nodeId);
   const ids = peers.others().filter((id) => cluster?.state.members.get(id)?.state === "active");
@@ -63,13 +77,21 @@ export async function collectAlerts(
     const known = groups.get(key);
     if (known === undefined || evaluatedAtMsOf(group) > evaluatedAtMsOf(known)) groups.set(key, group);
   }
+  const unlisted = expected().filter(({ file, name }) => !groups.has(JSON.stringify([file, name, ""])));
   const deliveries = answers.flatMap((answer) => answer.deliveries);
   return {
     groups: [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group),
     deliveries: deliveries.sort((a, b) => Number((b.atMs ?? 0n) - (a.atMs ?? 0n))),
     deliveryProblems: answers.flatMap((answer) => answer.deliveryProblems),
     missingBrokerIds: failures.map(({ peerId }) => peerId),
+    gaps: failures.length > 0 || unlisted.length === 0 ? [] : [gapText(unlisted)],
   };
+}
+
+function gapText(groups: readonly GroupName[]): string {
+  const names = groups.slice(0, namedGroupsMax).map(({ name }) => JSON.stringify(name));
+  const more = groups.length > namedGroupsMax ? ` and ${groups.length - namedGroupsMax} more` : "";
+  return `no broker evaluates these groups yet, so their alerts are missing: ${names.join(", ")}${more}`;
 }
 
 function isOwnOfBroker({ file, name }: GroupMessage): boolean {

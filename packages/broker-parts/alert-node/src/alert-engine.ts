@@ -9,6 +9,7 @@ import type { AlertSchema, RuleGroupSchema } from "@mon/proto";
 import { Recurring } from "@mon/runtime";
 import { acknowledgementOf, removeEndedAcknowledgements } from "./acknowledgements.ts";
 import type { AlertAgreement } from "./agreement.ts";
+import type { GroupName } from "./alert-directory.ts";
 import type { EvaluationCoordinator } from "./evaluation/coordinator.ts";
 import type { HostStates } from "./host-states.ts";
 import { postponedAlerts } from "./outage-notifications.ts";
@@ -112,11 +113,17 @@ export class AlertEngine {
     return this.#groups.gaps;
   }
 
-  /** The groups that this broker currently evaluates. */
+  /** The groups that some broker should list. */
+  get sharedGroups(): GroupName[] {
+    return this.#groups.shared;
+  }
+
+  /** The groups that this broker currently evaluates. One that it is taking over is left out, because it has no alerts yet. */
   get groups(): MessageInitShape<typeof RuleGroupSchema>[] {
     const marksOf = this.#marker(this.#silencer());
     const nowMs = this.#deps.clock.now();
-    return this.#groups.own.map(({ file, evaluator, intervalMs, isHeld }) => {
+    const known = this.#groups.own.filter(({ isTakingOver }) => !isTakingOver);
+    return known.map(({ file, evaluator, intervalMs, isHeld }) => {
       const rules = evaluator.rules.map((rule) =>
         ruleMessage(
           isHeld ? rule : withLateness(rule, intervalMs, nowMs),

@@ -477,7 +477,13 @@ export class AlertNode {
 
   async #all(request: AlertsRequest): Promise<AllAlerts> {
     const { config, cluster } = this.#deps;
-    const collected = await collectAlerts(config.nodeId, this.#ownAlerts(request), cluster, request);
+    const collected = await collectAlerts(
+      config.nodeId,
+      this.#ownAlerts(request),
+      cluster,
+      request,
+      () => this.#engine?.sharedGroups ?? [],
+    );
     return { ...collected, posted: this.#engine?.posted ?? [] };
   }
 

@@ -9,13 +9,15 @@ import { InvalidParameter, type RulesPage, selectRules } from "./rules-request.t
 /** Writes the response of Prometheus's `/api/v1/rules` or `/api/v1/alerts`. */
 export function answerAlerts(
   endpoint: "alerts" | "rules",
-  { groups: given, missingBrokerIds }: AllAlerts,
+  { groups: given, missingBrokerIds, gaps }: AllAlerts,
   { url = "" }: IncomingMessage,
   response: ServerResponse,
 ): void {
   const groups = given.map((group) => create(RuleGroupSchema, group));
   const { searchParams } = new URL(url, "http://localhost");
-  const warnings = missingBrokerIds.map((id) => `broker ${id} does not answer, and its rules are missing`);
+  const warnings = missingBrokerIds
+    .map((id) => `broker ${id} does not answer, and its rules are missing`)
+    .concat(gaps);
   try {
     const data =
       endpoint === "rules"

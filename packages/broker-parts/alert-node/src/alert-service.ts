@@ -64,7 +64,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
   };
   return {
     async listRuleGroups() {
-      const { groups, posted, missingBrokerIds } = await all({ loadRules: true });
+      const { groups, posted, missingBrokerIds, gaps } = await all({ loadRules: true });
       const { activeAlerts, authoredRules, identifiedGroups } = await loadedLater();
       return {
         groups: identifiedGroups(groups).map((group) => ({
@@ -73,6 +73,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
           rules: authoredRules(agreement, group),
         })),
         missingBrokerIds: [...missingBrokerIds],
+        missing: [...gaps],
         problems: [...problems()],
         postedAlerts: activeAlerts([], posted),
       };

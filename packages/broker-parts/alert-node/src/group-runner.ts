@@ -55,6 +55,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   #lastDurationMs = 0;
   #isFailing = false;
   #isStopped = false;
+  #isTakingOver = false;
 
   constructor(deps: GroupRunnerDeps<Evaluator>) {
     this.#deps = deps;
@@ -77,6 +78,11 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   /** The group's evaluator, or undefined while another broker owns the group. */
   get evaluator(): Evaluator | undefined {
     return this.#evaluator;
+  }
+
+  /** Whether the group has just become this broker's, and its alerts are still being read from the store. */
+  get isTakingOver(): boolean {
+    return this.#isTakingOver;
   }
 
   /** Whether the group's results must be discarded until it is restored again. */
@@ -170,6 +176,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
     }
     const isFirst = this.#revision === undefined || this.#hasNewRevision;
     if (!isFirst && !isDue) return;
+    this.#isTakingOver = this.#evaluator === undefined;
     this.#evaluator ??= create();
     const sinceMs = monotonicNow(clock);
     this.#runningSinceMs = sinceMs;
@@ -191,6 +198,8 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
       await this.#restore(atMs);
     } catch (error) {
       if (++this.#failedRestores < failedRestoresMax) throw error;
+    } finally {
+      this.#isTakingOver = false;
     }
     this.#failedRestores = 0;
     if (mayEvaluate?.() === false) return;

@@ -13,6 +13,7 @@ import type { AlertsConfig } from "@mon/config";
 import type { Labels } from "@mon/promql";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
+import type { GroupName } from "./alert-directory.ts";
 import type { EvaluationCoordinator } from "./evaluation/coordinator.ts";
 import { awaitedRecording, type Recording } from "./evaluation/recorded-inputs.ts";
 import type { OwnGroup } from "./evaluation/rule-health.ts";
@@ -162,13 +163,20 @@ export class RuleGroups {
     });
   }
 
-  get own(): OwnGroup[] {
+  get own(): (OwnGroup & { readonly isTakingOver: boolean })[] {
     const hasHold = this.#deps.coordinator.holdReason() !== undefined;
     return [...this.#running.values()].flatMap(({ file, scope, runner }) => {
-      const { evaluator, intervalMs, isLate, isOutdated } = runner;
+      const { evaluator, intervalMs, isLate, isOutdated, isTakingOver } = runner;
       const isHeld = scope === "data" && (hasHold || isOutdated);
-      return evaluator === undefined ? [] : [{ file, evaluator, intervalMs, isHeld, isLate }];
+      return evaluator === undefined ? [] : [{ file, evaluator, intervalMs, isHeld, isLate, isTakingOver }];
     });
+  }
+
+  /** The groups of which one broker is the owner. */
+  get shared(): GroupName[] {
+    return [...this.#running.values()].flatMap(({ file, group, scope }) =>
+      scope === "broker" ? [] : { file, name: group.name },
+    );
   }
 
   /** The alerts of this broker's groups and of removed rules. Among alerts with equal labels, a firing one wins. */

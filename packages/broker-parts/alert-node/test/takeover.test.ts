@@ -4,6 +4,7 @@ import { pino } from "pino";
 import { expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
+import { collectAlerts } from "../src/alert-directory.ts";
 import { GroupRunner } from "../src/group-runner.ts";
 import { startMs } from "./support/start-time.ts";
 import { configOf, TestNode } from "./support/test-node.ts";
@@ -42,6 +43,35 @@ it("a takeover does not begin `for` again", async () => {
   }
   expect([owner, firedMs]).toEqual(["b", 21_000]);
   await Promise.all(runners.map((runner) => runner.stop()));
+});
+
+it("a group counts as missing from its former owner's end until its alerts are restored", async () => {
+  const clock = new VirtualClock(startMs);
+  const restored = Promise.withResolvers<void>();
+  const runner = new GroupRunner({
+    key: "g",
+    intervalMs: 1_000,
+    clock,
+    logger: pino({ level: "silent" }),
+    changed: () => {},
+    isOwn: () => true,
+    create: () => ({ restore: () => restored.promise, evaluate: async () => {} }),
+  });
+  const group = { file: "rules", name: "g" };
+  const gaps = async () => {
+    const groups = runner.evaluator === undefined || runner.isTakingOver ? [] : [group];
+    const own = Promise.resolve({ groups, deliveries: [], deliveryProblems: [] });
+    return (await collectAlerts("a", own, undefined, {}, () => [group])).gaps;
+  };
+  const missing = ['no broker evaluates these groups yet, so their alerts are missing: "g"'];
+  runner.start();
+  expect(await gaps()).toEqual(missing);
+  clock.jump(1_000);
+  expect([runner.evaluator !== undefined, await gaps()]).toEqual([true, missing]);
+  restored.resolve();
+  await runner.idle();
+  expect(await gaps()).toEqual([]);
+  await runner.stop();
 });
 
 it("an alert that is taken over is sent with its annotations", async () => {

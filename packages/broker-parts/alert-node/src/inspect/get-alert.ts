@@ -45,7 +45,7 @@ export async function getAlert(
       alert: { ...alertMessage({ ...test, state: "resolved", resolvedAtMs: atMs }), fingerprint },
     };
 
-  const { groups, posted, missingBrokerIds } = await deps.all({ loadRules: true });
+  const { groups, posted, missingBrokerIds, gaps } = await deps.all({ loadRules: true });
   const silencesOf = (sent: Labels) =>
     deps.agreement.machine.silences.filter(({ matchers }) => matcherOf(matchers)(sent)).map(silenceMessage);
   const found = identifiedAlerts(posted).find((each) => each.fingerprint === fingerprint);
@@ -69,6 +69,6 @@ export async function getAlert(
       ...(value !== undefined && { value }),
     })),
     silences: silencesOf(deps.relabel(labels) ?? labels),
-    missing: [...missingBrokerIds.map((id) => `broker ${id} does not answer`), ...missing],
+    missing: [...missingBrokerIds.map((id) => `broker ${id} does not answer`), ...gaps, ...missing],
   };
 }
