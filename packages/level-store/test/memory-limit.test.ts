@@ -154,3 +154,24 @@ it("stores the broker's own series after a large host has exceeded the limit", a
     fates.push(...(await store.write([reportOf("big", ++clock.ms, [0]), reportOf(own, clock.ms, pods)])));
   expect(storedIn(fates)).toEqual([0, 1, 2, 3, 4]);
 });
+
+it("folds the overlapping chunks of a large host's hand-overs when it converts them", async () => {
+  const options = { hostBytesMax: 64 * 2 ** 20 };
+  const { store } = await open(options);
+  const reports = [reportOf("big", t0, range(5_000)), reportOf("big", t0 + 1, range(5_000, 1_000))];
+  for (const own of [reports.slice(0, 1), reports]) {
+    const { store: source } = await open(options);
+    await source.write(own);
+    await source.pack(Number.POSITIVE_INFINITY);
+    for (const partition of await collect(source.partitions()))
+      await store.addPieces(partition, await collect(source.pieces(partition)));
+  }
+  await store.pack(Number.POSITIVE_INFINITY);
+  const [host] = await collect(store.select({ range: { startMs: t0, endMs: t0 + 1 } }));
+  const byLength = Map.groupBy(host!.runs, ({ timestampsMs }) => timestampsMs.join());
+  expect(Object.fromEntries(Array.from(byLength, ([times, { length }]) => [times, length]))).toEqual({
+    [t0]: 1_000,
+    [`${t0},${t0 + 1}`]: 4_000,
+    [t0 + 1]: 1_000,
+  });
+});

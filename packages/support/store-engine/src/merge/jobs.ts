@@ -1,17 +1,15 @@
 /** The jobs that write segments. They run in a worker thread. */
 
-import { type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
-import { mergeColumns } from "@mon/store/internal";
 import type { WorkerBlobs } from "../blobs/blobs.ts";
 import { blobsAt } from "../blobs/blobs-at.ts";
-import { type JoinedRecords, recordsOf } from "../chunks/joined-records.ts";
-import { storedChunk } from "../chunks/stored-chunk.ts";
+import type { JoinedRecords } from "../chunks/joined-records.ts";
 import { type ClosedGeneration, hostsOfGeneration } from "../head/closed-generation.ts";
 import { samplesAt, slabLengthMax } from "../head/gathered-samples.ts";
 import { free } from "../memory.ts";
 import type { SegmentInfo } from "../segments/format.ts";
 import type { Samples } from "../segments/page.ts";
 import { SegmentBuilder, type SegmentOutput } from "../segments/segment-builder.ts";
+import { convertChunks, type DamagedInput } from "./convert-chunks.ts";
 import { type MergeJob, mergeSegments } from "./merge-segments.ts";
 
 /** Writes the chunks of LevelDB to segments. The records are in the order of their keys. */
@@ -36,7 +34,7 @@ export interface JobResult {
    * The inputs that cannot be read, each with its index among the job's records or segments. A conversion skips them and writes the
    * rest. A merge writes no segment if any of its inputs is damaged.
    */
-  readonly damaged: readonly { readonly index: number; readonly reason: string }[];
+  readonly damaged: readonly DamagedInput[];
 }
 
 export async function runJob(job: SegmentJob): Promise<JobResult> {
@@ -76,36 +74,6 @@ function flush(blobs: WorkerBlobs, { output, generation }: FlushJob): JobResult 
 
 function convert(blobs: WorkerBlobs, { output, records }: ConvertJob): JobResult {
   const builder = new SegmentBuilder(blobs, output);
-  const damaged: JobResult["damaged"][number][] = [];
-  let partition: Partition | undefined;
-  const parts = new Map<string, SeriesColumn[]>();
-  const endPartition = (): void => {
-    for (const columns of parts.values()) {
-      const column = columns.length === 1 ? columns[0]! : mergeColumns(columns).column;
-      const { series } = column;
-      const target = builder.targets.numberOf(partition!.hostId, series.labels);
-      builder.add(builder.shapes.numberOf(series), target, series.kind, column);
-    }
-    parts.clear();
-  };
-  for (const [index, [key, value]] of [...recordsOf(records)].entries()) {
-    const stored = storedChunk(key, value, (reason) => damaged.push({ index, reason }));
-    if (stored === undefined) continue;
-    const { hostId, blockStartMs } = stored.partition;
-    if (hostId !== partition?.hostId || blockStartMs !== partition.blockStartMs) endPartition();
-    partition = stored.partition;
-    try {
-      for (const column of [...stored.chunk.columns()]) {
-        const name = seriesKey(column.series);
-        const known = parts.get(name);
-        if (known === undefined) parts.set(name, [column]);
-        else known.push(column);
-      }
-    } catch (error) {
-      if (!(error instanceof StoreError)) throw error;
-      damaged.push({ index, reason: `a chunk of ${hostId}: ${error.message}` });
-    }
-  }
-  endPartition();
+  const damaged = convertChunks(builder, records);
   return { segments: builder.write(), damaged };
 }

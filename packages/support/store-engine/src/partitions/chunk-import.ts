@@ -14,8 +14,13 @@ import { assertHostId, blockEnd } from "../host-blocks.ts";
 import type { HostCache } from "../hosts/host-cache.ts";
 import { noteLastValues } from "../hosts/host-record.ts";
 import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";
+import { pieceMax } from "../query/host-segments.ts";
 import { hostOf, type WriterHost } from "../write/writer-host.ts";
 import { isOnlyInSegments } from "./partition-chunks.ts";
+
+/** A larger host has many chunks, and decoding one costs less than a pass over all its series. */
+const largeHostSeries = 4 * pieceMax.series;
+const noSeries: ReadonlySet<number> = new Set();
 
 export interface ChunkImportDeps extends HostWriterDeps {
   readonly hosts: SequentialMap<WriterHost>;
@@ -91,7 +96,7 @@ function observe(
   const host = catalogue.ensureHost(hostId);
   const { firstSeenMs } = host;
   /** Series whose last value is after the chunk; undefined when that holds for all known series. */
-  const later = host.seenSince(chunk.endMs + 1);
+  const later = host.series.size > largeHostSeries ? noSeries : host.seenSince(chunk.endMs + 1);
   let hasChanges = false;
   for (const [index, series] of chunk.series.entries()) {
     const isKnown = host.series.has(series);

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type SeriesColumn, seriesKey } from "@mon/store";
-import { chunkFromEncoded, decodeColumn, type Piece } from "@mon/store/internal";
+import type { SeriesColumn } from "@mon/store";
+import { chunkFromEncoded, decodeColumn, isKeyBefore, type Piece } from "@mon/store/internal";
 import type { FoundHost } from "../query/findings.ts";
 import { bytesAt, type FoundExtent } from "../query/found-extents.ts";
 import { pieceMax } from "../query/host-segments.ts";
@@ -150,10 +150,7 @@ export class HostPages {
   }
 
   #sorted(): readonly Extent[] {
-    this.#inKeyOrder ??= this.#extents
-      .map((extent) => [seriesKey(extent.series), extent] as const)
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([, extent]) => extent);
+    this.#inKeyOrder ??= this.#extents.toSorted((a, b) => (isKeyBefore(a.series, b.series) ? -1 : 1));
     return this.#inKeyOrder;
   }
 

@@ -1,5 +1,5 @@
-import { encodeChunk, type Series, type SeriesColumn, seriesKey, type TimeRange } from "@mon/store";
-import type { Piece } from "@mon/store/internal";
+import { encodeChunk, type Series, type SeriesColumn, type TimeRange } from "@mon/store";
+import { isKeyBefore, type Piece } from "@mon/store/internal";
 import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
@@ -35,10 +35,11 @@ export class HostSegments {
     this.#series = all
       .map((found) => ({ found, series: seriesOf(found.shape, found.target, found.kind) }))
       .filter(({ series }) => wants(series))
-      .map(({ found, series }) => ({ found, key: seriesKey(series) }))
-      .sort((a, b) => (a.key < b.key ? -1 : 1))
+      .sort((a, b) => (isKeyBefore(a.series, b.series) ? -1 : 1))
       .map(({ found }) => found);
-    this.#places = new Set(all.flatMap(({ extents }) => extents.map(({ place }) => place)));
+    const places = new Set<HostInSegment>();
+    for (const { extents } of all) for (const { place } of extents) places.add(place);
+    this.#places = places;
     const starts = [...this.#places].flatMap(({ host, hours }) => blockStartsOf(host, hours));
     this.blockStartsMs = [...new Set(starts)].sort((a, b) => a - b);
   }
@@ -108,6 +109,7 @@ export class HostSegments {
 
   #seriesIn(range: TimeRange): readonly FoundSeries[] {
     const places = [...this.#places].filter(({ host, hours }) => (hours & hoursIn(host, range)) !== 0);
+    if (places.length === this.#places.size) return this.#series;
     const known = this.#narrowed?.places;
     if (known?.length !== places.length || places.some((place, i) => place !== known[i])) {
       const series = this.#series

@@ -19,7 +19,7 @@ export interface FoundSeries {
   readonly shape: Shape;
   readonly target: SeriesPart;
   kind: Kind;
-  readonly extents: FoundExtent[];
+  extents: FoundExtent[];
   /** Pairs of an index into {@link FoundHost.heads} and an index into the series of that selection. */
   heads: number[];
 }
@@ -144,15 +144,19 @@ export class Search {
       } else if (kind < series.kind) series.kind = kind;
       return series;
     };
-    for (const extent of this.extentsOf(foundHost))
-      seriesAt(extent.shape, extent.target, extent.kind).extents.push(extent);
+    for (const extent of this.extentsOf(foundHost)) {
+      const one = seriesAt(extent.shape, extent.target, extent.kind);
+      // The first `push` would reserve 17 elements.
+      if (one.extents.length === 0) one.extents = [extent];
+      else one.extents.push(extent);
+    }
     for (let head = 0; head < heads.length; head++) {
       const { series } = heads[head]!;
       const kinds = heads[head]!.kinds(this.#range);
       for (let i = 0; i < series.length; i++) {
         if (kinds[i] === undefined) continue;
         const one = seriesAt(series[i]!.shape, series[i]!.target, kinds[i]!);
-        // The first `push` would reserve 17 elements, and most series are in one generation.
+        // Most series are in one generation.
         if (one.heads.length === 0) one.heads = [head, i];
         else one.heads.push(head, i);
       }
