@@ -57,6 +57,16 @@ export class MemoryPressure {
   }
 }
 
+/** Above this fraction of the process's memory limit, queries are ended as if the heap were full. */
+const queriesShareMax = 0.95;
+let limitBytes: number | undefined;
+
+/** Returns the used share of the heap, or its equivalent if the whole process is closer to its limit. */
+export function memoryUse(): number {
+  limitBytes ??= memoryLimitBytes();
+  return Math.max(oldGenerationUse(), (heapUseMax * privateMemoryBytes()) / (queriesShareMax * limitBytes));
+}
+
 /** Checks the memory of this process regularly, and starts a collection when it is under pressure. */
 export function returnMemoryUnderPressure(): void {
   const pressure = new MemoryPressure(memoryLimitBytes());

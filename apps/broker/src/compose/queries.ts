@@ -22,6 +22,7 @@ import {
   UsageNode,
 } from "@mon/server/prometheus-api";
 import { queryMemoryBoundsBytes } from "../memory.ts";
+import { memoryUse } from "../memory-pressure.ts";
 import { queryWorkersMax, startQueryWorker } from "../query-workers.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -91,7 +92,14 @@ export function composeQueries(
     results,
     watchHub: replication?.watches ?? sharedWatches?.union ?? watchHub,
     limiter,
-    runner: new QueryRunner({ limiter, draining, limits, workers, onEnd: (query) => log.record(query) }),
+    runner: new QueryRunner({
+      limiter,
+      draining,
+      limits,
+      workers,
+      heapUse: memoryUse,
+      onEnd: (query) => log.record(query),
+    }),
     exportLimiter: new ConcurrencyLimiter(exportsMax, "exports"),
     longestRetentionMs: () => storage.storeNode.retention.longestMs,
     descriptions,

@@ -138,12 +138,12 @@ it("serves the reads of other brokers while queries hold all the memory, but not
   expect(() => read.hold(70 * MiB)).toThrow("three quarters of query.memoryBytesMax");
 });
 
-it("lets only small queries run while the heap is nearly full", () => {
+it("lets only small queries run while the memory is nearly full", () => {
   let heapUse = 0.9;
   const state = { total: new Int32Array(new SharedArrayBuffer(4)), bytesMax: 100 * MiB, isRule: true };
   const meter = new QueryMeter(state, () => heapUse);
   meter.hold(3 * MiB);
-  expect(() => meter.hold(2 * MiB)).toThrow("heap is nearly full");
+  expect(() => meter.hold(2 * MiB)).toThrow("memory is nearly full");
   heapUse = 0.8;
   meter.hold(2 * MiB);
   expect(meter.peakBytes).toBe(5 * MiB);
@@ -172,7 +172,7 @@ it("ends running queries when the heap is nearly full, and rules only when that 
     return errors.splice(0);
   };
   expect(await endedAt(0.84)).toEqual([]);
-  expect(await endedAt(0.86)).toEqual(["query 503 the broker's heap is nearly full"]);
-  expect(await endedAt(0.93)).toEqual(["rule 503 the broker's heap is nearly full"]);
+  expect(await endedAt(0.86)).toEqual(["query 503 the broker's memory is nearly full"]);
+  expect(await endedAt(0.93)).toEqual(["rule 503 the broker's memory is nearly full"]);
   expect(vi.getTimerCount()).toBe(0);
 });

@@ -13,7 +13,7 @@ const checkMs = 20;
 export function heapFull(): ApiError {
   return new ApiError(
     "unavailable",
-    "the broker's heap is nearly full: ask for fewer series, try again when other queries have ended, or give the broker more memory",
+    "the broker's memory is nearly full: ask for fewer series, try again when other queries have ended, or give the broker more memory",
   );
 }
 
