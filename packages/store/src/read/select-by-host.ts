@@ -16,6 +16,8 @@ import { listSubset } from "./series-subset.ts";
 const heapBytesMax = 64;
 /** Hosts that are read at the same time, so that the store is never idle. */
 const hostsAtOnce = 8;
+/** The memory for the keys that match one listed series with its columns. */
+const keyBytesPerSeries = 1024;
 
 /** Selects samples with the store's `select`, or else with {@link selectByHost}. @throws {StoreError} as that does */
 export function selectSamples(
@@ -78,17 +80,23 @@ export async function* selectByTime<Listed>(
 
 /** Reads the listed series of a host with one call of `read`. Errors of the store pass through. */
 async function readRuns(store: HostReader, host: HostSeries, selector: SampleSelector): Promise<HostRuns> {
-  const parts = new Map<string, SeriesRun[]>(host.series.map((one) => [seriesKey(one), []]));
-  const results: HostRuns[] = [];
-  for await (const result of readSlices(store, host, selector)) {
-    results.push(selector.withFlags ? result : { ...result, conflicts: 0 });
-    for (const run of result.runs) parts.get(seriesKey(run.series))!.push(run);
+  const keyBytes = host.series.length * keyBytesPerSeries;
+  selector.memory?.hold(keyBytes);
+  try {
+    const parts = new Map<string, SeriesRun[]>(host.series.map((one) => [seriesKey(one), []]));
+    const results: HostRuns[] = [];
+    for await (const result of readSlices(store, host, selector)) {
+      results.push(selector.withFlags ? result : { ...result, conflicts: 0 });
+      for (const run of result.runs) parts.get(seriesKey(run.series))!.push(run);
+    }
+    return combinedResult(
+      host.hostId,
+      joinRuns([...parts.values()].filter(({ length }) => length > 0)),
+      results,
+    );
+  } finally {
+    selector.memory?.release(keyBytes);
   }
-  return combinedResult(
-    host.hostId,
-    joinRuns([...parts.values()].filter(({ length }) => length > 0)),
-    results,
-  );
 }
 
 /** Yields one result for each slice of a `read`. */
@@ -98,7 +106,9 @@ async function* readSlices(
   { range, withFlags, ageMsMax, signal }: SampleSelector,
 ): AsyncGenerator<HostRuns> {
   const listed = new Map(series.map((one) => [seriesKey(one), one]));
-  const wants = (one: Series): boolean => listed.has(seriesKey(one));
+  const names = new Set(series.map(({ name }) => name));
+  // The name rejects most other series of a large host without building their keys.
+  const wants = (one: Series): boolean => names.has(one.name) && listed.has(seriesKey(one));
   const request = { hostId, ...range, wants, ...(ageMsMax && { ageMsMax }), ...(signal && { signal }) };
   for await (const { columns, missing, conflicts, ageMs } of store.read(request)) {
     const runs: SeriesRun[] = [];
