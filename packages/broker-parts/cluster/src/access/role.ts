@@ -238,6 +238,7 @@ const allowedRoles = new Map<string, Allowed>([
     "GetReceipts",
     "GivePieces",
     "ListSeries",
+    "ListReplicaMetrics",
     "GetLatest",
     "GetChanges",
     "ListReplicaHosts",
