@@ -97,17 +97,21 @@ describe("files", () => {
       await fileOf("counted.csv", `time,counted\n${new Date(nowMs / 1_000).toISOString()},1\n`),
     ];
     const args = ["import", ...files, "--end", String(nowMs)];
-    const counts = { samplesRead: 7, samplesDuplicate: 2, samplesFiltered: 1, samplesRejected: 2 };
-    for (const [flags, samplesStored] of [
-      [["--dry-run"], 0],
-      [[], 2],
+    const counts = { samplesRead: 7, samplesFiltered: 1 };
+    // Only the store can tell that the second file has another value for a timestamp of the first.
+    for (const [flags, samplesStored, samplesDuplicate, samplesRejected] of [
+      [["--dry-run"], 0, 2, 2],
+      [[], 2, 1, 3],
     ] as const) {
       const { code, stdout } = await run(...args, ...flags, "--json");
-      expect([code, JSON.parse(stdout)]).toMatchObject([1, { ...counts, samplesStored }]);
+      expect([code, JSON.parse(stdout)]).toMatchObject([
+        1,
+        { ...counts, samplesStored, samplesDuplicate, samplesRejected },
+      ]);
       expect(await countOf("counted")).toBe(samplesStored);
     }
     expect((await run(...args)).stdout).toMatch(
-      /^incomplete: stored 2 of 7 samples.*\nfound 2 duplicate samples.*\nfiltered 1 sample .*\nrejected 1 /,
+      /^incomplete: stored 2 of 7 samples.*\nfound 1 duplicate sample.*\nfiltered 1 sample .*\nrejected 1 /,
     );
   });
 

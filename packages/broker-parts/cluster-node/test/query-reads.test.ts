@@ -163,5 +163,10 @@ it("a selection of many hosts whose copies differ is two requests to each other 
 
   const latest = vi.spyOn(pair.stores.b, "latest");
   await queryLatest(view, { hostIds: ["web-1"], matchers, valuesSinceMs: startMs });
-  expect(latest).toHaveBeenCalledWith(["web-1"], expect.objectContaining({ source: matchers }), startMs);
+  expect(latest).toHaveBeenCalledWith(
+    ["web-1"],
+    expect.objectContaining({ source: matchers }),
+    startMs,
+    expect.objectContaining({ hold: expect.any(Function) }),
+  );
 });
