@@ -283,7 +283,7 @@ export class Catalogue {
     this.#evictions++;
   }
 
-  /** Drops all that is known of hosts, in memory or evicted, so that the store can load them anew in the same turn of the event loop. */
+  /** Drops all that is known of hosts, in memory or evicted, so that the store can reload them in the same turn of the event loop. */
   discard(hostIds: readonly string[]): void {
     this.forget(hostIds);
     for (const hostId of hostIds) {
