@@ -62,16 +62,16 @@ it("completes a delete that a crash has interrupted, and does not apply its mark
 });
 
 /** Holds the next call of the merger's method back. @returns a promise of that call, which gives the function that releases it */
-function holdNext(method: "flush" | "delete"): Promise<() => void> {
+function holdNext(method: "build" | "delete"): Promise<() => void> {
   const called = Promise.withResolvers<() => void>();
-  const original = Merger.prototype[method] as (...args: unknown[]) => Promise<void>;
+  const original = Merger.prototype[method] as (...args: unknown[]) => Promise<never>;
   const spy = vi.spyOn(Merger.prototype, method).mockImplementation(async function (
     this: Merger,
     ...args: unknown[]
   ) {
     spy.mockRestore();
     await new Promise<void>(called.resolve);
-    await original.apply(this, args);
+    return await original.apply(this, args);
   });
   return called.promise;
 }
@@ -85,9 +85,9 @@ function afterDelete(later: Fragment[]): Fragment[] {
 }
 
 it.each([
-  ["during a flush", "flush", [...reports(40, 2), ...reports(100, 2)]],
+  ["during a flush", "build", [...reports(40, 2), ...reports(100, 2)]],
   ["before its tombstones", "delete", [...reports(40, 2), ...reports(100, 2)]],
-  ["before any later write", "flush", []],
+  ["before any later write", "build", []],
 ] as const)(
   "keeps the writes that follow the begin of a delete, also after a crash %s (P9)",
   async (_, held, later) => {
@@ -97,7 +97,7 @@ it.each([
     const holding = holdNext(held);
     // The delete does not wait for this flush before it begins.
     const packs = [store.pack(Number.POSITIVE_INFINITY)];
-    await (held === "flush" ? holding : packs[0]);
+    await (held === "build" ? holding : packs[0]);
     await store.write(reports(50, 50));
     const begun = Promise.withResolvers<void>();
     const deleting = store.deleteSamples(deletionOf("noise"), mark, begun.resolve);

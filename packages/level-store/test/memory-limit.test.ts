@@ -1,6 +1,6 @@
 import { type Fragment, fragmentFromSamples, type WriteFate } from "@mon/store";
 import { HostState, ruleHostId } from "@mon/store/internal";
-import { StoredHosts } from "@mon/store-engine/internal";
+import { Merger, StoredHosts } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
 import type { LevelStore, LevelStoreOptions } from "../src/index.ts";
 import { collect } from "./contents.ts";
@@ -103,6 +103,28 @@ it("takes any number of hosts that report once, and does not load them all when 
   const reopened = await openStore(await copyOf(directory), deps);
   const { hosts, hostsInMemory } = await reopened.stats();
   expect([hosts, hostsInMemory < 3_000]).toEqual([6_000, true]);
+});
+
+it("makes room for hosts while a flush writes its segments", async () => {
+  const { store, directory, deps } = await open();
+  await writeDevices(store, range(500), t0);
+  const building = Promise.withResolvers<() => void>();
+  const { build } = Merger.prototype;
+  using _ = vi.spyOn(Merger.prototype, "build").mockImplementationOnce(async function (
+    this: Merger,
+    ...args
+  ) {
+    await new Promise<void>(building.resolve);
+    return await build.apply(this, args);
+  });
+  const packing = store.pack(Number.POSITIVE_INFINITY);
+  const release = await building.promise;
+  expect(storedIn(await writeDevices(store, range(1_500, 500), t0))).toHaveLength(1_500);
+  expect((await store.stats()).hostsInMemory).toBeLessThan(1_500);
+  release();
+  await packing;
+  expect(await samplesIn(store)).toBe(2_000);
+  expect(await samplesIn(await openStore(await copyOf(directory), deps))).toBe(2_000);
 });
 
 it("takes the history of more hosts than fit", async () => {

@@ -20,18 +20,22 @@ import {
 /** For a directory, whether its store keeps chunks now. It is looked up when the directory is opened. */
 export const keepsChunks: Map<string, () => boolean> = new Map();
 
+const unbuilt = [] as const;
+
 const load = Contents.load;
 Contents.load = async (deps) => {
   const contents = await load(deps);
   const isKeeping = keepsChunks.get(deps.location);
   if (isKeeping === undefined) return contents;
   const { merger } = contents;
-  const [flush, wake, pack] = [merger.flush.bind(merger), merger.wake.bind(merger), merger.pack.bind(merger)];
+  const [build, addFlushed] = [merger.build.bind(merger), merger.addFlushed.bind(merger)];
+  const [wake, pack] = [merger.wake.bind(merger), merger.pack.bind(merger)];
   merger.wake = () => void (isKeeping() || wake());
   merger.pack = async (beforeMs) =>
     isKeeping() ? nextTurn({ blocks: 0, bytesBefore: 0, bytesAfter: 0 }) : pack(beforeMs);
-  merger.flush = async (generation) => {
-    if (!isKeeping()) return flush(generation);
+  merger.build = async (generation) => (isKeeping() ? unbuilt : build(generation));
+  merger.addFlushed = async (generation, infos) => {
+    if (infos !== unbuilt) return addFlushed(generation, infos);
     const all = [...columnsOf((await closedOf(generation)).closed)];
     for (const [partition] of all) merger.chunkFilter.add(partition);
     await merger.import(() =>

@@ -147,18 +147,13 @@ export class Merger {
     while (this.#background !== undefined && this.backlog > backlogMax) await this.#inTurn(nextTurn);
   }
 
-  /** Writes a generation to segments. Until the generation leaves the head, reads fold its samples with their copies. */
-  async flush(generation: Generation): Promise<void> {
-    await this.addFlushed(generation, await this.build(generation));
-  }
-
   /** Writes the segments of a generation, without listing them. */
   async build(generation: Generation, windowHours?: number): Promise<readonly SegmentInfo[]> {
     const output = { ...this.#output(), ...(windowHours && { windowHours }) };
     return (await this.#deps.maker.flushToSegments(generation, output)).segments;
   }
 
-  /** Lists the result of {@link build}. */
+  /** Lists the result of {@link build}. Until the generation leaves the head, reads fold its samples with their copies. */
   async addFlushed(generation: Generation, infos: readonly SegmentInfo[]): Promise<void> {
     await this.#add(infos, (info) => this.#deps.writeTimes.lastIn(rangeOfSegment(info)), [], true);
     this.#count(resultOf(generation.bytes, infos));

@@ -9,6 +9,7 @@ import type { Journals } from "../journal/journals.ts";
 import type { Merger } from "../merge/merger.ts";
 import type { Resumption } from "../retirement/resumption.ts";
 import type { Retirer } from "../retirement/retirer.ts";
+import type { SegmentInfo } from "../segments/format.ts";
 
 export interface FlusherDeps extends HostWriterDeps {
   readonly files: Journals;
@@ -98,7 +99,7 @@ export class Flusher {
   }
 
   async #run(): Promise<void> {
-    const { journal, batches, exclusively, wait, retryDelayMsMin, retryDelayMsMax, onRetry } = this.#deps;
+    const { journal, batches, wait, retryDelayMsMin, retryDelayMsMax, onRetry } = this.#deps;
     const { signal } = this.#stop;
     const backoff = new Backoff({ msMin: retryDelayMsMin, msMax: retryDelayMsMax });
     while (!signal.aborted && journal.head.closed !== undefined) {
@@ -106,7 +107,7 @@ export class Flusher {
       try {
         await this.#deps.merger.waitForBacklog();
         await this.#deps.beforeFlush(generation);
-        await (this.#flushShared(generation) ?? exclusively(() => this.#flush(generation)));
+        await (this.#flushShared(generation) ?? this.#flush(generation));
         this.#failure = undefined;
         backoff.reset();
         this.#notifyProgress();
@@ -128,12 +129,19 @@ export class Flusher {
     resolve();
   }
 
+  /** Other maintenance continues while the segments are written, because writes may be waiting for an eviction. */
   async #flush(generation: Generation): Promise<void> {
-    const { journal, batches, merger, highWater, files } = this.#deps;
+    const { journal, merger, exclusively } = this.#deps;
     this.#stop.signal.throwIfAborted();
     await journal.sync();
+    const infos = await merger.build(generation);
+    await exclusively(() => this.#commit(generation, infos)).finally(() => merger.removeUnlisted(infos));
+  }
+
+  async #commit(generation: Generation, infos: readonly SegmentInfo[]): Promise<void> {
+    const { journal, batches, merger, highWater, files } = this.#deps;
     await this.#deps.resumption.check(generation.hosts.keys());
-    await merger.flush(generation);
+    await merger.addFlushed(generation, infos);
     await this.#deps.retirer.retire(generation.hosts.keys(), generation);
     await writeHosts(this.#deps, generation.hosts.keys());
     await batches.retire(generation.lastSequence);
