@@ -46,7 +46,7 @@ async function longestJournal(): Promise<string> {
   return keys[lengths.indexOf(Math.max(...lengths))]!;
 }
 
-const manifestKinds = ["manifest", "log", "members", "former-members", "blobs", "records"];
+const manifestKinds = ["manifest", "blobs", "records"];
 
 /** Saves the manifest's slot. @returns a function that takes it back to now, as a failover to a replica that lags does */
 async function saveManifest(): Promise<() => Promise<unknown>> {
@@ -91,7 +91,8 @@ it("splits a long journal and a large segment over keys, and deletes the keys wi
 
   await store.trim(t0 + 2 * 86_400_000);
   await sweep(process);
-  expect(await keysOf("blob", "blobs", "former-members")).toEqual([]);
+  expect(await keysOf("blob", "blobs")).toEqual([]);
+  expect(await server.redis.hget("monitor:manifest:{m}", "former")).toBe("");
 });
 
 it("returns what another process has acknowledged, and notes it as a change (P5)", async () => {

@@ -1,12 +1,14 @@
 import { fragmentFromSamples } from "@mon/store";
+import type { Loss } from "@mon/store/internal";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { PlainRedisStore, RedisStore } from "../src/index.ts";
+import { PlainRedisStore } from "../src/index.ts";
+import { SegmentStore } from "../src/segment-store/segment-store.ts";
 import type { LastWrites } from "../src/servers/write-marks.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";
 
-type Store = RedisStore | PlainRedisStore;
+type Store = SegmentStore | PlainRedisStore;
 
 /** What a process saves for the next one. */
 interface Saved {
@@ -25,6 +27,11 @@ const emptied = ({ port }: { port: number }) => ({
   reason: `redis at 127.0.0.1:${port} came back without the data it had`,
 });
 
+/** The packed layout also records a lost manifest, if a segment has outlived it. That depends on where the segments are. */
+async function lossesOfServers(store: Store): Promise<Loss[]> {
+  return (await store.lossRecords()).filter(({ reason }) => !reason.startsWith("the manifest is lost"));
+}
+
 async function write(store: Store, timestampMs = Date.now()): Promise<void> {
   const fragments = Array.from({ length: 12 }, (_, i) =>
     fragmentFromSamples(`web-${i}`, timestampMs, [{ name: "a", value: 1 }]),
@@ -35,7 +42,7 @@ async function write(store: Store, timestampMs = Date.now()): Promise<void> {
 }
 
 describe.each([
-  ["packed", RedisStore],
+  ["packed", SegmentStore],
   ["plain", PlainRedisStore],
 ])("with the %s layout (R27)", (_, Layout) => {
   async function open(deployment: RedisDeployment, saved: Saved): Promise<Store> {
@@ -58,7 +65,7 @@ describe.each([
 
   async function lossesAtStart(deployment: RedisDeployment, saved: Saved) {
     await using store = await open(deployment, saved);
-    return await store.lossRecords();
+    return await lossesOfServers(store);
   }
 
   it("a start finds an emptied shard until the loss was fetched, also with the file of 0.4.0", async () => {
@@ -89,7 +96,7 @@ describe.each([
     await expect(store.checkForLosses()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
     await away!.start();
     await expect
-      .poll(() => store.lossRecords(), { timeout: 60_000 })
+      .poll(() => lossesOfServers(store), { timeout: 60_000 })
       .toMatchObject([emptied(flushed!), emptied(away!)]);
   });
 

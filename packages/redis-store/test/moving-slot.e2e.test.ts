@@ -1,18 +1,18 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { collect } from "../../../tools/harness/collect.ts";
+import { allTime } from "@mon/store/internal";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { RedisStore } from "../src/index.ts";
+import { manifestTag } from "../src/engine/engine-keys.ts";
 import { KeySpace, queuePartitions } from "../src/keys/key-space.ts";
 import * as queueScripts from "../src/queue/queue-scripts.ts";
 import { ReportQueue } from "../src/queue/report-queue.ts";
-import { ServerError } from "../src/servers/server-error.ts";
-import { replaceScript } from "../src/write/scripts.ts";
-import { open, optionsOf } from "./support/servers.ts";
+import type { SegmentStore } from "../src/segment-store/segment-store.ts";
+import { openStore, report, store, valuesOf } from "./support/segment-store.ts";
+import { admin, open, optionsOf, textOf } from "./support/servers.ts";
 import { migrationOf } from "./support/slot-migration.ts";
 
+const nowMs = Date.now();
 let deployment: RedisDeployment;
 
 beforeAll(async () => {
@@ -20,141 +20,132 @@ beforeAll(async () => {
 });
 afterAll(() => deployment?.stop());
 
-/** Opens a store with one-minute buckets, so that most latest pointers refer to another key. */
-async function openStore(prefix: string, now: () => number): Promise<RedisStore> {
-  const store = new RedisStore({
+/** Opens a store that reads every segment from the servers. A warning, as of a reopening, fails the test. */
+function openUncached(prefix: string): Promise<SegmentStore> {
+  return openStore({
     servers: optionsOf(deployment),
-    now,
-    options: { prefix, bucketMs: 60_000 },
+    options: { prefix, chunkCacheBytesMax: 0 },
+    logger: { warn: (facts, message) => expect.soft({ message, facts }).toBeUndefined() },
   });
-  await store.open();
-  onTestFinished(() => store.close());
-  return store;
 }
 
-function report(hostId: string, timestampMs: number, name: string): Fragment {
-  return fragmentFromSamples(hostId, timestampMs, [
-    { name, labels: [], kind: Kind.gauge, value: Math.sin(timestampMs), flags: 0 },
-  ]);
+async function keysOf(pattern: string): Promise<string[]> {
+  const found = await Promise.all(deployment.servers.map((server) => admin(server, "KEYS", pattern)));
+  return [...new Set((found as Uint8Array[][]).flat().map(textOf))];
 }
 
-async function instantsOf(store: RedisStore, hostId: string, startMs: number): Promise<number[]> {
-  const instants: number[] = [];
-  for await (const { columns, missing } of store.read({ hostId, startMs, endMs: startMs + 10 * blockMs })) {
-    expect(missing).toEqual([]);
-    for (const { timestampsMs } of columns) instants.push(...timestampsMs);
-  }
-  return instants.sort((a, b) => a - b);
-}
-
-/** Runs the work, and tolerates a refusal because the slot is migrating. A script that fails halfway is still an error. */
-async function attempt(work: () => Promise<unknown>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    if (!(error instanceof ServerError) || error.fault !== "unserved") throw error;
-  }
-}
-
-test("a selection finds all samples of a host of which only some keys have moved (R15)", async () => {
-  const hostId = "selected";
-  const startMs = blockStart(hostId, Date.now()) - blockMs;
-  const store = await openStore("selected", Date.now);
-  const instants = [startMs, startMs + 60_000, startMs + 120_000];
-  await store.write(instants.map((ms) => report(hostId, ms, "a")));
-  const selected = async (): Promise<number[]> => {
-    const hosts = await collect(store.select({ range: { startMs, endMs: startMs + blockMs } }));
-    return hosts.flatMap(({ runs }) => runs.flatMap(({ timestampsMs }) => [...timestampsMs]));
-  };
-  expect(await selected()).toEqual(instants);
-  const migration = migrationOf(deployment, store.servers!, hostId);
-  await migration.begin();
-  for (const key of await migration.left()) {
-    await migration.move(key);
-    expect(await selected()).toEqual(instants);
-  }
-  await migration.finish();
-  expect(await selected()).toEqual(instants);
-});
-
-test("a block whose last bucket moves while it is packed keeps the newest values of all its series", async () => {
-  const hostId = "packed";
-  const startMs = blockStart(hostId, Date.now()) - blockMs;
-  const store = await openStore("packed", () => startMs);
-  // Enough fragments that the script is called twice, for different buckets.
-  const late = Array.from({ length: 2_400 }, (_, i) => report(hostId, startMs + 10 + i * 80, "late"));
-  const reports = [report(hostId, startMs, "early"), ...late];
-  for (const fate of await store.write(reports)) expect(fate).toMatchObject({ status: "stored" });
-  const servers = store.servers!;
-  const migration = migrationOf(deployment, servers, hostId);
-  const send = servers.send.bind(servers);
-  let isMoving = false;
-  servers.send = async (batches, options) => {
-    if (!isMoving && Buffer.from(batches[0]!.commands).includes(replaceScript.sha)) {
-      isMoving = true;
-      await migration.begin();
-      await migration.move(new KeySpace("packed").metrics(hostId, startMs + 180_000));
+test("a selection finds all samples while only some keys of a segment or of the manifest have moved (P5)", async () => {
+  const [writer, reader] = [await openUncached("selected"), await openUncached("selected")];
+  const values = Object.fromEntries(Array.from({ length: 8_000 }, () => [`a${crypto.randomUUID()}`, 1]));
+  await store(writer, report("large", nowMs, values), report("h", nowMs, { a: 0 }));
+  await writer.pack(allTime.endMs);
+  await store(writer, report("h", nowMs + 1, { a: 1 }));
+  const expected = await valuesOf(reader);
+  expect(expected["h a"]).toEqual([0, 1]);
+  const parts = await keysOf("selected:blob:*");
+  expect(parts.length).toBeGreaterThan(1);
+  for (const tag of [/\{(.*)\}/.exec(parts[0]!)![1]!, manifestTag]) {
+    const migration = migrationOf(deployment, writer.servers!, tag);
+    await migration.begin();
+    for (const key of await migration.left()) {
+      await migration.move(key);
+      expect(await valuesOf(reader)).toEqual(expected);
     }
-    return send(batches, options);
-  };
-  await attempt(() => store.pack(startMs + blockMs));
-  expect(isMoving).toBe(true);
-  await migration.finish();
-  await store.pack(startMs + blockMs);
-  const [host] = await store.latest([hostId]);
-  expect(host?.samples.map(({ name }) => name).sort()).toEqual(["early", "late"]);
-  expect(await instantsOf(store, hostId, startMs)).toEqual(reports.map(({ timestampMs }) => timestampMs));
-});
+    await migration.finish();
+    expect(await valuesOf(reader)).toEqual(expected);
+  }
+}, 120_000);
 
-test("a host is written to, packed and cleaned while its slot moves: each report is there once, no key stays behind", async () => {
-  const hostId = "busy";
-  const firstMs = blockStart(hostId, Date.now()) - 3 * blockMs;
-  let nowMs = firstMs;
-  const store = await openStore("busy", () => nowMs);
-  // Cleaning compares its clock with the servers'.
-  const cleaner = await openStore("busy", Date.now);
-  const migration = migrationOf(deployment, store.servers!, hostId);
+test("a store opens, writes, flushes and deletes while the manifest's slot stays half moved (P3, P9)", async () => {
+  const first = await openUncached("stuck");
+  await store(first, report("h", nowMs, { a: 0, early: 0 }), report("gone", nowMs, { deleted: 0 }));
+  await first.pack(allTime.endMs);
+  const migration = migrationOf(deployment, first.servers!, manifestTag);
+  await migration.begin();
+  const values = [0];
+  const check = async (): Promise<void> => {
+    await using opened = await openUncached("stuck");
+    for (const one of [first, opened]) {
+      expect(await valuesOf(one)).toEqual({ "h a": values, "h early": [0] });
+      const [host, ...others] = await one.latest(["h", "gone"]);
+      expect(others).toEqual([]);
+      expect(host!.samples.map(({ name, value }) => `${name} ${value}`).sort()).toEqual([
+        `a ${values.at(-1)}`,
+        "early 0",
+      ]);
+      expect(await one.hosts({ limit: 9 })).toMatchObject([{ metadata: { step: `${values.length}` } }]);
+      expect(await one.stats()).toMatchObject({ damage: [] });
+    }
+  };
+  const work = async (): Promise<void> => {
+    await using writer = await openUncached("stuck");
+    const timestampMs = nowMs + values.length;
+    await store(
+      writer,
+      report("h", timestampMs, { a: values.length }),
+      report("gone", timestampMs, { deleted: 1 }),
+    );
+    values.push(values.length);
+    await writer.setMetadata("h", { step: `${values.length}` });
+    const selectors = [[{ label: "__name__", type: "=", value: "deleted" }]] as const;
+    await first.deleteSamples({ selectors, range: allTime, removedHostIds: ["gone"] });
+    await first.pack(allTime.endMs);
+    await check();
+  };
+  await work();
+  for (const kinds of [/:journal:.*:0$/, /:records:.*[02468]$/, /:manifest:/, /:records:/]) {
+    for (const key of await migration.left()) if (kinds.test(key)) await migration.move(key);
+    await work();
+  }
+  await migration.finish();
+  await check();
+  await work();
+  expect(textOf(await admin(migration.target, "HGET", "stuck:manifest:{m}", "pending"))).toBe("0");
+}, 120_000);
+
+test("a host is written to, packed and cleaned while the manifest's slot moves: each report is there once, no key stays behind", async () => {
+  const [writer, cleaner] = [await openUncached("busy"), await openUncached("busy")];
+  const migration = migrationOf(deployment, writer.servers!, manifestTag);
   const acknowledged: number[] = [];
   let isMoving = true;
   const writing = (async () => {
     while (isMoving) {
-      // A block has some sixty reports, each in a bucket of its own or in one that others have begun.
-      nowMs = Math.max(nowMs + 1, Math.min(nowMs + 55_000, Date.now()));
-      const one = report(hostId, nowMs, `series-${acknowledged.length % 3}`);
-      for (;;) {
-        const [fate] = await store.write([one]);
-        if (fate!.status === "stored") break;
-        expect(fate).toMatchObject({ status: "retry" });
-        await delay(1);
-      }
-      acknowledged.push(one.timestampMs);
+      await store(writer, report("h", nowMs + acknowledged.length, { a: acknowledged.length }));
+      acknowledged.push(acknowledged.length);
+      await delay(1);
     }
   })();
   const upkeep = (async () => {
     while (isMoving) {
-      await attempt(() => cleaner.pack(nowMs));
-      await attempt(() => cleaner.clean());
+      for (const one of [writer, cleaner]) await one.pack(allTime.endMs);
+      await cleaner.clean();
     }
   })();
-  await until("two blocks", () => nowMs > firstMs + 2 * blockMs);
+  const moreWrites = (count: number): Promise<void> => {
+    const reached = acknowledged.length;
+    return until("more writes", () => acknowledged.length >= reached + count);
+  };
+  await moreWrites(50);
   await migration.begin();
-  for (const key of await migration.left()) await migration.move(key);
+  for (const key of await migration.left()) {
+    await migration.move(key);
+    await moreWrites(1);
+  }
   await migration.finish();
-  const reached = acknowledged.length;
-  await until("writes at the new server", () => acknowledged.length > reached + 10);
+  await moreWrites(10);
   isMoving = false;
   await Promise.all([writing, upkeep]);
   expect(await migration.left()).toEqual([]);
-  expect(await instantsOf(store, hostId, firstMs)).toEqual(acknowledged);
-  await store.pack(nowMs);
-  expect(await instantsOf(store, hostId, firstMs)).toEqual(acknowledged);
-});
+  expect(await valuesOf(cleaner)).toEqual({ "h a": acknowledged });
+  await writer.close();
+  expect(await valuesOf(await openUncached("busy"))).toEqual({ "h a": acknowledged });
+}, 120_000);
 
 test("queued reports that are put off while their partition's slot moves come out again", async () => {
   const servers = await open(deployment, {}, { scripts: Object.values(queueScripts) });
   const deps = { servers, keys: new KeySpace("queue"), consumer: "one" };
   const queue = new ReportQueue(deps, { takeBytesMax: 1, postponeMs: 1 });
-  const reports = Array.from({ length: 2 * queuePartitions }, (_, i) => report(`h${i}`, 1, "load"));
+  const reports = Array.from({ length: 2 * queuePartitions }, (_, i) => report(`h${i}`, 1, { load: 1 }));
   for (const one of reports) await queue.offer([one]);
   const partition = 3;
   const taken = (await queue.take(partition))!;

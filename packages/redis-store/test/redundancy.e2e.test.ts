@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, serversOf, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { PlainRedisStore, RedisStore } from "../src/index.ts";
+import { PlainRedisStore } from "../src/index.ts";
+import { SegmentStore } from "../src/segment-store/segment-store.ts";
 import { admin } from "./support/servers.ts";
 
 const timeout = 300_000;
@@ -11,18 +12,18 @@ const one = (pattern: RegExp): unknown[] => [expect.stringMatching(pattern)];
 async function openLayouts(
   deployment: RedisDeployment,
   login = {},
-): Promise<(expected: object) => Promise<void>> {
+): Promise<(ofPacked: object, ofPlain?: object) => Promise<void>> {
   const servers = { ...serversOf(deployment), ...login, refreshIntervalMs: 500 };
-  const stores = [RedisStore, PlainRedisStore].map(
+  const stores = [SegmentStore, PlainRedisStore].map(
     (Store) => new Store({ servers, now: Date.now, options: { prefix: Store.name } }),
   );
   for (const store of stores) {
     onTestFinished(() => store.close());
     await store.open();
   }
-  return async (expected) => {
-    for (const store of stores)
-      await expect.poll(() => store.stats(), waiting).toMatchObject({ damage: [], ...expected });
+  return async (ofPacked, ofPlain = ofPacked) => {
+    for (const [i, expected] of [ofPacked, ofPlain].entries())
+      await expect.poll(() => stores[i]!.stats(), waiting).toMatchObject({ damage: [], ...expected });
   };
 }
 
@@ -30,18 +31,30 @@ test("a shard that refuses writes or is down is unavailable, and not damaged", {
   const directives = { "cluster-require-full-coverage": "no" };
   await using deployment = await startDeployment("cluster", { clusterReplicas: 0, directives });
   const expectStats = await openLayouts(deployment);
-  const server = deployment.servers[2]!;
-  for (const [setting, reason] of [
-    ["min-replicas-to-write", /NOREPLICAS/],
-    ["maxmemory", /OOM/],
-  ] as const) {
-    await admin(server, "CONFIG", "SET", setting, "1");
-    await expectStats({ unavailableShards: one(reason) });
-    await admin(server, "CONFIG", "SET", setting, "0");
+  const [other, ofManifest] = [deployment.servers[1]!, deployment.servers[2]!];
+  // The packed layout stores no report without the shard of its manifest.
+  const expectRefusal = (server: typeof other, reason: RegExp): Promise<void> => {
+    const ofShard = { unavailableShards: one(reason) };
+    return expectStats(
+      server === ofManifest ? { unavailable: expect.stringMatching(reason) } : ofShard,
+      ofShard,
+    );
+  };
+  for (const server of [other, ofManifest]) {
+    for (const [setting, reason] of [
+      ["min-replicas-to-write", /NOREPLICAS/],
+      ["maxmemory", /OOM/],
+    ] as const) {
+      await admin(server, "CONFIG", "SET", setting, "1");
+      await expectRefusal(server, reason);
+      await admin(server, "CONFIG", "SET", setting, "0");
+      await expectStats({ unavailableShards: [] });
+    }
+    await server.kill();
+    await expectRefusal(server, new RegExp(`:${server.port}`));
+    await server.start();
     await expectStats({ unavailableShards: [] });
   }
-  await server.kill();
-  await expectStats({ unavailableShards: one(new RegExp(`:${server.port}`)) });
 });
 
 test("a primary with two replicas and three sentinels survives a failure, and warns of the next", {

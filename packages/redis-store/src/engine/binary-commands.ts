@@ -36,14 +36,27 @@ export class BinaryCommands {
    * still flush and delete. New reports have to be refused before they get here.
    */
   async send(tag: string, ...commands: readonly BinaryCommand[]): Promise<readonly Reply[]> {
-    const batch = { ...this.#batchOf(tag, commands), copies: this.#copies };
+    return repliesOf(await this.#send(tag, commands, false));
+  }
+
+  /** Sends a command on several keys. @returns undefined if it was not run, because their slot is half moved */
+  async sendUnlessSplit(tag: string, command: BinaryCommand): Promise<Reply | undefined> {
+    return replyUnlessSplit(await this.#send(tag, [command], true));
+  }
+
+  async #send(
+    tag: string,
+    commands: readonly BinaryCommand[],
+    acceptsSplit: boolean,
+  ): Promise<readonly SlotOutcome[]> {
+    const batch = { ...this.#batchOf(tag, commands), copies: this.#copies, acceptsSplit };
     let [outcome] = await this.#servers.send([batch]);
     if (outcome!.error?.fault === "out-of-memory") {
       this.#onFull();
       [outcome] = await this.#servers.send([{ ...batch, ...this.#batchOf(tag, evenWhenFull(batch)) }]);
     }
     if (outcome!.error === undefined) this.#lastWrites.set(outcome!.copies, ++this.#writes);
-    return repliesOf([outcome!]);
+    return [outcome!];
   }
 
   /** Returns a function that gives the fewest copies that any write has reached since this call, or infinity if none has finished. */
@@ -75,6 +88,12 @@ export class BinaryCommands {
   /** The replies may be views of a larger buffer. */
   async read(tag: string, ...commands: readonly BinaryCommand[]): Promise<readonly Reply[]> {
     return repliesOf(await this.#servers.read([{ ...this.#batchOf(tag, commands), isTransient: true }]));
+  }
+
+  /** As {@link sendUnlessSplit}, for a command that only reads. */
+  async readUnlessSplit(tag: string, command: BinaryCommand): Promise<Reply | undefined> {
+    const batch = { ...this.#batchOf(tag, [command]), isTransient: true, acceptsSplit: true };
+    return replyUnlessSplit(await this.#servers.read([batch]));
   }
 
   /** Returns the name of the primary. */
@@ -156,6 +175,12 @@ export function prolong(key: string, lifetimeMs: number): BinaryCommand {
 
 export function textOf(reply: Reply | undefined): string {
   return reply instanceof Uint8Array ? Buffer.from(reply).toString("latin1") : "";
+}
+
+function replyUnlessSplit(outcomes: readonly (SlotOutcome | ReadOutcome)[]): Reply | undefined {
+  const [outcome] = outcomes;
+  const reply = outcome!.error === undefined ? outcome!.replies[0] : undefined;
+  return reply instanceof ReplyError && reply.code === "TRYAGAIN" ? undefined : repliesOf(outcomes)[0];
 }
 
 function repliesOf([outcome]: readonly (SlotOutcome | ReadOutcome)[]): readonly Reply[] {

@@ -24,13 +24,8 @@ export function blobOfKey(key: string): string {
 
 /** Builds the names of the engine's keys. */
 export class EngineKeys {
-  /** Hash: the index of the log's first entry, and the lock. */
+  /** Hash: the log of changes, the members and the lock. They share a key, because a moving slot may have its keys on two servers. */
   readonly manifest: string;
-  /** List: the last changes of the records. */
-  readonly log: string;
-  /** Hashes: the states of the processes that have the store open, and the last states of those that had. */
-  readonly members: string;
-  readonly formerMembers: string;
   /** Hash: the size of each blob, by name. */
   readonly blobs: string;
   /** A sorted set with the keys of all records, followed by the hashes with their values. */
@@ -44,9 +39,6 @@ export class EngineKeys {
     this.#prefix = new KeySpace(prefix).prefix;
     const named = (name: string): string => `${prefix}:${name}:{${manifestTag}}`;
     this.manifest = named("manifest");
-    this.log = named("log");
-    this.members = named("members");
-    this.formerMembers = named("former-members");
     this.blobs = named("blobs");
     const values = Array.from({ length: recordHashes }, (_, hash) => `${named("records")}:${hash}`);
     this.records = [named("records"), ...values];
@@ -55,22 +47,17 @@ export class EngineKeys {
 
   /** All keys of the manifest's slot. */
   get all(): readonly string[] {
-    return [this.manifest, this.log, this.members, this.formerMembers, this.blobs, ...this.records];
+    return [this.manifest, this.blobs, ...this.records];
   }
 
-  /** List: the end of a journal, while its writer may append. */
-  openJournal(id: string): string {
-    return `${this.#prefix}:journal:${placeOfJournal(id)}`;
-  }
-
-  /** List: the end of a journal that takes no more records. */
-  sealedJournal(id: string): string {
-    return `${this.openJournal(id)}:sealed`;
-  }
-
-  /** List: an earlier part of a journal. */
+  /** List: a part of a journal. */
   journalPart(id: string, part: number): string {
-    return `${this.openJournal(id)}:${part}`;
+    return `${this.#prefix}:journal:${placeOfJournal(id)}:${part}`;
+  }
+
+  /** String: the time of the last delete; see `DeleteNotices`. */
+  deleteNotice(tag: string): string {
+    return `${this.#prefix}:deleted:{${tag}}`;
   }
 
   /** String: a part of a blob. */

@@ -13,6 +13,7 @@ import { openServers } from "../servers/redis-servers.ts";
 import type { Script } from "../servers/script.ts";
 import type { Servers } from "../servers/servers.ts";
 import { BinaryCommands } from "./binary-commands.ts";
+import { DeleteNotices, noticeScripts } from "./delete-notices.ts";
 import { EngineKeys } from "./engine-keys.ts";
 import { Manifest, manifestScripts, type StoreAccess } from "./manifest.ts";
 import { type BlobPolicy, RedisBlobs } from "./redis-blobs.ts";
@@ -40,6 +41,8 @@ export interface StoreServices extends BlobPolicy, Pick<Backend, "createReserve"
   connect(
     scripts: readonly Script[],
   ): Promise<{ readonly servers: Servers; readonly commands: BinaryCommands }>;
+  /** Reads what the policies need from the manifest's slot. It is called before each opening. */
+  prepare(): Promise<void>;
 }
 
 /** What outlasts the openings of a store. */
@@ -66,17 +69,33 @@ export class RedisBackend implements Backend {
   async open(): Promise<Storage> {
     this.#connected ??= await this.#connect();
     const connected = this.#connected;
-    const journals = new RedisJournals(
-      connected,
-      () => this.#deps.services?.journalLifetimeMs() ?? Number.POSITIVE_INFINITY,
-    );
-    const shared = sharingOf({ ...connected, journals, times: { ...defaultTimes, ...this.#deps.times } });
+    const { services, times } = this.#deps;
+    await services?.prepare();
+    const lifetimeMs = (): number => services?.journalLifetimeMs() ?? Number.POSITIVE_INFINITY;
+    const journals = new RedisJournals(connected, lifetimeMs);
+    const notices = this.#isCluster ? new DeleteNotices(connected, lifetimeMs) : undefined;
+    const shared = sharingOf({ ...connected, journals, notices, times: { ...defaultTimes, ...times } });
     return { database: new RedisRecords(connected), journals, blobs: connected.blobs, shared };
+  }
+
+  /** The other shards of a cluster are watched and serve the queue while the manifest's is down. */
+  get canOpenLater(): boolean {
+    return this.#isCluster;
+  }
+
+  get #isCluster(): boolean {
+    return this.#connected?.servers.deployment === "cluster";
   }
 
   async #connect(): Promise<Connected> {
     const { now, copies = 1 } = this.#deps;
-    const scripts = [...manifestScripts, ...logScripts, ...recordScripts, ...journalScripts];
+    const scripts = [
+      ...manifestScripts,
+      ...logScripts,
+      ...recordScripts,
+      ...journalScripts,
+      ...noticeScripts,
+    ];
     const watched = await this.#deps.services?.connect(scripts);
     const servers = watched?.servers ?? (await openServers(this.#deps.servers, { scripts, now }));
     const commands = watched?.commands ?? new BinaryCommands(servers, copies);

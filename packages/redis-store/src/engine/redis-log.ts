@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { LogAppend, LogBreak, LogCursor, LogEntry, Operation } from "@mon/store-engine/internal";
 import { Script } from "../servers/script.ts";
 import type { Reply } from "../wire/reply.ts";
-import { type Argument, type BinaryCommand, evaluate, textOf } from "./binary-commands.ts";
+import { type Argument, evaluate, textOf } from "./binary-commands.ts";
 import { manifestTag } from "./engine-keys.ts";
 import type { StoreAccess } from "./manifest.ts";
 import { changeRecords, pairsOf } from "./redis-records.ts";
@@ -13,46 +13,50 @@ const idLength = 16;
 const entriesMax = 16_384;
 const entriesPerPage = 128;
 
-/** The keys of all scripts are the manifest, the log and the members. Those of the records follow, where they are changed. */
-const checkCursor = `local first = tonumber(redis.call('HGET', KEYS[1], 'first'))
-if not first then return 'lost' end
-local at = ARGV[1] - first
-if at < 0 then return 'dropped' end
-if string.sub(redis.call('LINDEX', KEYS[2], at) or '', 1, ${idLength}) ~= ARGV[2] then return 'lost' end`;
+/** The first key of all scripts is the manifest. Its fields `first` and `last` are the indexes of the entries at the ends of the log. */
+const prelude = `local first, last = unpack(redis.call('HMGET', KEYS[1], 'first', 'last'))
+first, last = tonumber(first), tonumber(last)
+local function entryAt(index) return redis.call('HGET', KEYS[1], 'log:' .. index) end`;
 
-const lastScript = new Script(`local first = redis.call('HGET', KEYS[1], 'first')
-local entry = redis.call('LINDEX', KEYS[2], -1)
-return first and entry and {first + redis.call('LLEN', KEYS[2]) - 1, string.sub(entry, 1, ${idLength})}`);
+const checkCursor = `${prelude}
+if not first then return 'lost' end
+if tonumber(ARGV[1]) < first then return 'dropped' end
+if string.sub(entryAt(ARGV[1]) or '', 1, ${idLength}) ~= ARGV[2] then return 'lost' end`;
+
+const lastScript = new Script(`${prelude}
+return last and {last, string.sub(entryAt(last), 1, ${idLength})} or false`);
 
 /** Arguments: the id of the first entry, and the records. */
-const createScript = new Script(`${changeRecords(4)}
-if redis.call('HEXISTS', KEYS[1], 'first') == 1 and redis.call('EXISTS', KEYS[2]) == 1 then return 0 end
-redis.call('HSET', KEYS[1], 'first', 0)
-redis.call('UNLINK', KEYS[2])
-redis.call('RPUSH', KEYS[2], ARGV[1])
+const createScript = new Script(`${changeRecords}
+${prelude}
+if first then return 0 end
+redis.call('HSET', KEYS[1], 'first', 0, 'last', 0, 'log:0', ARGV[1])
 changeRecords(2)
 return 1`);
 
 /** Arguments: a cursor. */
 const readScript = new Script(`${checkCursor}
-return redis.call('LRANGE', KEYS[2], at + 1, at + ${entriesPerPage})`);
+local entries = {}
+for index = ARGV[1] + 1, math.min(last, ARGV[1] + ${entriesPerPage}) do entries[#entries + 1] = entryAt(index) end
+return entries`);
 
 /** Arguments: a cursor, the member, the number of its batch or '', the entry, and the records. Returns the index of the entry. */
-const appendScript = new Script(`${changeRecords(4)}
+const appendScript = new Script(`${changeRecords}
 ${checkCursor}
-if redis.call('HEXISTS', KEYS[3], ARGV[3]) == 0 then return 'refused' end
+if redis.call('HEXISTS', KEYS[1], 'members:' .. ARGV[3]) == 0 then return 'refused' end
 if ARGV[4] ~= '' then
   local lock = redis.call('HMGET', KEYS[1], 'holder', 'batch')
   if lock[1] ~= ARGV[3] or tonumber(lock[2]) > tonumber(ARGV[4]) then return 'refused' end
   redis.call('HSET', KEYS[1], 'batch', ARGV[4])
 end
-local length = redis.call('RPUSH', KEYS[2], ARGV[5])
+last = last + 1
+redis.call('HSET', KEYS[1], 'last', last, 'log:' .. last, ARGV[5])
 changeRecords(6)
-if length > ${entriesMax} then
-  redis.call('LTRIM', KEYS[2], 1, -1)
-  redis.call('HINCRBY', KEYS[1], 'first', 1)
+if last - first >= ${entriesMax} then
+  redis.call('HDEL', KEYS[1], 'log:' .. first)
+  redis.call('HSET', KEYS[1], 'first', first + 1)
 end
-return first + length - 1`);
+return last`);
 
 export const logScripts: readonly Script[] = [lastScript, createScript, readScript, appendScript];
 
@@ -110,17 +114,16 @@ export class RedisLog {
 
   async #read(script: Script, args: readonly Argument[]): Promise<Reply> {
     const { commands, keys } = this.#access;
-    return (await commands.read(manifestTag, evaluate(script, [keys.manifest, keys.log], args)))[0]!;
+    return (await commands.read(manifestTag, evaluate(script, [keys.manifest], args)))[0]!;
   }
 
   async #write(script: Script, args: readonly Argument[]): Promise<Reply> {
     const { commands, keys } = this.#access;
-    const command: BinaryCommand = evaluate(
-      script,
-      [keys.manifest, keys.log, keys.members, ...keys.records],
-      args,
+    const reply = await commands.sendUnlessSplit(
+      manifestTag,
+      evaluate(script, [keys.manifest, ...keys.records], args),
     );
-    return (await commands.send(manifestTag, command))[0]!;
+    return reply ?? (await commands.send(manifestTag, evaluate(script, [keys.manifest], args)))[0]!;
   }
 }
 

@@ -4,6 +4,7 @@ import type { Primary, Servers } from "../servers/servers.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import type { Reply } from "../wire/reply.ts";
 import { textOf } from "./binary-commands.ts";
+import type { DeleteNotices } from "./delete-notices.ts";
 import type { StoreAccess } from "./manifest.ts";
 import type { RedisBlobs } from "./redis-blobs.ts";
 import type { RedisJournal, RedisJournals } from "./redis-journals.ts";
@@ -15,6 +16,8 @@ export interface RedisSharingDeps extends StoreAccess {
   readonly servers: Servers;
   readonly blobs: RedisBlobs;
   readonly journals: RedisJournals;
+  /** Undefined unless the deployment is a cluster. */
+  readonly notices: DeleteNotices | undefined;
   readonly times: SharingTimes;
 }
 
@@ -22,10 +25,11 @@ const keysPerScan = 10_000;
 
 /** Gives the engine what it needs to share a store in Redis with other processes. */
 export function sharingOf(deps: RedisSharingDeps): SharedStorage {
-  const { servers, keys, manifest, journals, blobs, times } = deps;
+  const { servers, keys, manifest, journals, blobs, notices, times } = deps;
   const log = new RedisLog(deps);
   return {
     times,
+    notices,
     lastEntry: () => log.lastEntry(),
     create: (operations) => log.create(operations),
     hasSamples: async () =>
@@ -36,7 +40,7 @@ export function sharingOf(deps: RedisSharingDeps): SharedStorage {
     expel: (memberId, serial) => manifest.expel(memberId, serial),
     leave: (memberId, state) => manifest.leave(memberId, state),
     formerStates: () => manifest.formerStates(),
-    forget: (memberIds) => manifest.change("HDEL", keys.formerMembers, ...memberIds),
+    forget: (memberIds) => manifest.forget(memberIds),
     keepJournal: (name) => journals.keep(name),
     tailOf: (name) => journals.tailOf(name),
     isWritable: (journal: RedisJournal) => journal.isWritable(),

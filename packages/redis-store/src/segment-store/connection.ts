@@ -53,7 +53,7 @@ export interface Connection {
 export function addedCommands(key: string): Command[] {
   return [
     ["GETRANGE", key, 0, 0],
-    ["RENAME", key, key],
+    ["LSET", key, 0, ""],
     ["RPUSHX", key, ""],
     ["ZRANGEBYLEX", key, "-", "+"],
   ];
@@ -117,10 +117,6 @@ export async function connect(deps: ConnectionDeps, owner: ConnectionOwner): Pro
     // The progress is recorded first. Otherwise a crash could leave new marks, and nothing that points to the old keys.
     if (begins) await watch.checkCommands().then(() => migration.begin());
     await watch.start();
-    await migration.load().catch(async (error: unknown) => {
-      await watch.close();
-      throw error;
-    });
     const queue = new ReportQueue(
       { servers, keys, consumer: randomBytes(8).toString("hex"), guard },
       deps.queue,

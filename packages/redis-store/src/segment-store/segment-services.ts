@@ -22,6 +22,8 @@ export class SegmentServices implements StoreServices {
   readonly #owner: ServicesOwner;
   /** The `ageMsMax` of the running query. */
   readonly #replicaUse = new AsyncLocalStorage<number>();
+  readonly #prepared = Promise.withResolvers<void>();
+  #isPrepared = false;
   #reserve: MemoryReserve | undefined;
 
   constructor(deps: ConnectionDeps, owner: ServicesOwner) {
@@ -41,16 +43,33 @@ export class SegmentServices implements StoreServices {
       serverNow: () => this.#deps.now() + (connection.servers.clockSkewMs ?? 0),
     });
     this.connection = { ...connection, expiry };
+    return connection;
+  }
+
+  async prepare(): Promise<void> {
+    const { migration, expiry } = this.connection!;
+    if (!this.#isPrepared) await migration.load();
     // Opening may flush the journals of other processes.
     await expiry.raise();
-    return connection;
+    this.#isPrepared = true;
+    this.#prepared.resolve();
+  }
+
+  /** Resolves when the progress of the migration is known. A store in a cluster may open before that. */
+  get prepared(): Promise<void> {
+    return this.#prepared.promise;
+  }
+
+  /** The name of the primary that has the manifest and the journals. No report is stored without it. */
+  get manifestPrimary(): string | undefined {
+    return this.connection?.commands.primaryOf(manifestTag);
   }
 
   createReserve(deps: ReserveDeps): MemoryReserve {
     this.#reserve = new MemoryReserve({
       ...deps,
       memory: () => this.connection?.watch.guard.memory ?? [],
-      ofJournals: () => this.connection?.commands.primaryOf(manifestTag),
+      ofJournals: () => this.manifestPrimary,
     });
     return this.#reserve;
   }

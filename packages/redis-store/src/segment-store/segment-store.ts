@@ -186,7 +186,7 @@ export class SegmentStore extends RedisEngineStore implements CompleteStore {
       await connection?.servers.close();
       throw error;
     }
-    this.#services.connection!.migration.start();
+    void this.#services.prepared.then(() => this.#services.connection!.migration.start());
     await this.#renew();
     this.#renewal = setInterval(() => void this.#renew(), renewalMs).unref();
   }
@@ -510,7 +510,8 @@ export class SegmentStore extends RedisEngineStore implements CompleteStore {
     const { servers, watch, migration } = this.#usable();
     const [own, ofServers, health] = await Promise.all([super.stats(), watch.stats(), watch.health()]);
     const { warnings, redundancyWarnings } = assessServers(servers, health, this.#options.copies);
-    const unavailable = watch.guard.refusal?.reason ?? ofServers.unavailable ?? own.unavailable;
+    const ofManifest = health.find(({ name }) => name === this.#services.manifestPrimary)?.problem;
+    const unavailable = watch.guard.refusal?.reason ?? ofServers.unavailable ?? ofManifest ?? own.unavailable;
     const { notice } = migration;
     return {
       ...own,

@@ -196,7 +196,7 @@ export class Dispatcher {
       let mustWait = false;
       for (const { unit, server, isAsking } of sent) {
         const found = stateErrorIn(replies, unit.first, unit.first + unit.count);
-        if (found === undefined) continue;
+        if (found === undefined || (batch.acceptsSplit && found.error.code === "TRYAGAIN")) continue;
         last = found;
         if (found.fault.fault === "read-only") this.#deps.onDemoted(server);
         if (found.fault.isStale) this.#deps.onStale();

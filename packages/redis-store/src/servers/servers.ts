@@ -24,6 +24,8 @@ export interface SlotBatch {
   readonly copies?: Copies;
   /** Set when the caller copies what it keeps of the replies. They may then be views of a receive buffer, which saves an allocation each. */
   readonly isTransient?: boolean;
+  /** Set when the caller can do without a command whose keys are on two servers, because their slot is moving. It gets TRYAGAIN as a reply. */
+  readonly acceptsSplit?: boolean;
 }
 
 /** The result of a batch that was executed. */

@@ -3,7 +3,7 @@ import { allTime } from "@mon/store/internal";
 import { onTestFinished } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { until } from "../../../../tools/harness/until.ts";
-import { BinaryCommands } from "../../src/engine/binary-commands.ts";
+import { type BinaryCommand, BinaryCommands } from "../../src/engine/binary-commands.ts";
 import { RedisEngineStore, type RedisEngineStoreDeps } from "../../src/engine/redis-engine-store.ts";
 
 export const t0 = 1_767_225_600_000;
@@ -12,14 +12,16 @@ export const keptMs = 120_000;
 const processes = new WeakMap<BinaryCommands, EngineProcess>();
 let starting: EngineProcess | undefined;
 
-for (const method of ["send", "read"] as const) {
-  const original = BinaryCommands.prototype[method];
-  BinaryCommands.prototype[method] = async function (this: BinaryCommands, tag, ...commands) {
+for (const method of ["send", "sendUnlessSplit", "read", "readUnlessSplit"] as const) {
+  const original: (tag: string, command: BinaryCommand) => Promise<unknown> =
+    BinaryCommands.prototype[method];
+  async function held(this: BinaryCommands, ...args: Parameters<typeof original>): Promise<unknown> {
     if (starting !== undefined && !processes.has(this)) processes.set(this, starting);
-    const held = processes.get(this)?.pass(method === "send" && tag);
-    if (held !== undefined) await held;
-    return await original.call(this, tag, ...commands);
-  };
+    const pause = processes.get(this)?.pass(method.startsWith("send") && args[0]);
+    if (pause !== undefined) await pause;
+    return await original.apply(this, args);
+  }
+  Object.assign(BinaryCommands.prototype, { [method]: held });
 }
 
 /** A store that a test can pause and kill like a process, by holding back or failing its commands. Start one at a time. */

@@ -13,6 +13,8 @@ export interface Backend {
    * @throws {StoreError} STORE_LOCKED, STORE_UNUSABLE, STORE_CORRUPT, STORE_UNAVAILABLE
    */
   open(): Promise<Storage>;
+  /** Whether a store whose first opening has just found the data unavailable opens all the same, and keeps trying. */
+  readonly canOpenLater?: boolean;
   /** Throws if opening is certain to fail now. The former storage then stays open for reads. */
   assertCanOpen(): Promise<void>;
   /** Returns the size of the data. It never rejects. */

@@ -94,9 +94,9 @@ export class ContentsKeeper {
     return this.#outage;
   }
 
-  /** Why new data is refused: an outage, or a disk that has only the reserve left. */
+  /** Why new data is refused: an outage, an interrupted journal, or a disk that has only the reserve left. */
   get refusal(): string | undefined {
-    return this.#outage?.reason ?? this.reserve?.refusal;
+    return this.#outage?.reason ?? this.#contents?.journal.interruption?.message ?? this.reserve?.refusal;
   }
 
   /** A message while the disk is hung. Writes are still queued then, up to their limit. */
@@ -115,7 +115,8 @@ export class ContentsKeeper {
     if (this.#contents !== undefined) return this.#contents;
     throw new StoreError(
       "STORE_UNAVAILABLE",
-      `${this.backend.location}: the directory is being reopened, try again`,
+      (this.#storeId === undefined && this.#outage?.reason) ||
+        `${this.backend.location}: the directory is being reopened, try again`,
     );
   }
 
@@ -129,7 +130,14 @@ export class ContentsKeeper {
   /** Opens the directory, even if it is only readable. @throws {StoreError} as `EngineStore.open` */
   async open(): Promise<void> {
     await this.withReserve(async () => {
-      this.#contents = await this.#load();
+      try {
+        this.#contents = await this.#load();
+      } catch (error) {
+        const isUnavailable = error instanceof StoreError && error.code === "STORE_UNAVAILABLE";
+        if (!isUnavailable || !this.backend.canOpenLater) throw error;
+        this.#isOpen = true;
+        return this.#beginOutage(error);
+      }
       this.#isOpen = true;
       // If the disk is not writable, an outage has begun and the store is open for reading.
       await this.#contents.begin().catch(() => {});
@@ -174,6 +182,7 @@ export class ContentsKeeper {
         now,
         wait,
         maker,
+        closed: this.#deps.closed,
         retentionMs: this.#deps.retentionMs,
         expiry: this.#deps.expiry,
         reserve: this.reserve,
@@ -274,7 +283,8 @@ export class ContentsKeeper {
         this.#outage.reason = `${this.#outage.failure}; on reopening: ${failureOf(error, directory).message}`;
       }
       // A shared store is tried every second.
-      const isRepeated = this.#contents?.peers !== undefined && this.#outage?.reason === known;
+      const isRepeated =
+        (this.#contents?.peers !== undefined || this.backend.canOpenLater) && this.#outage?.reason === known;
       if (!isRepeated) logger?.warn({ directory, error }, "the directory cannot be written yet");
       return false;
     }

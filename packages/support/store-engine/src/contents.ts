@@ -61,6 +61,8 @@ export interface ContentsDeps extends Storage {
   readonly expiry: () => Expiry | undefined;
   readonly reserve: Pick<Reserve, "refusal" | "floorBytes"> | undefined;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
+  /** Aborted when the store closes. */
+  readonly closed: AbortSignal;
   /** Called once, when nothing more can be written until the directory is reopened. */
   readonly onFailure: (failure: StoreError) => void;
   /** Called when a directory that was found in format 2 has moved to format 3. */
@@ -192,7 +194,11 @@ export class Contents {
       progress: deps.progress,
     };
     this.batches = new BatchLog(logDeps, recovered.batches);
-    this.journal = new Journal(logDeps, this.#headOf(recovered), recovered.journal);
+    const waitToRepeat = async (ms: number): Promise<void> => {
+      deps.closed.throwIfAborted();
+      await wait(ms, this.#end.signal);
+    };
+    this.journal = new Journal({ ...logDeps, waitToRepeat }, this.#headOf(recovered), recovered.journal);
     this.stored = new StoredHosts({ database, now, noteUnreadable: (reason) => this.noteUnreadable(reason) });
     this.#cache = new HostCache({
       catalogue: this.catalogue,
@@ -297,6 +303,7 @@ export class Contents {
         reads: () => new Reads(this, options.maxSliceSamples),
         afterFlush: (task) => this.#afterFlush(task),
         isShared: session !== undefined,
+        announce: (deletedMs) => storage?.notices?.post(deletedMs),
         signal: this.#end.signal,
       },
       recovered.deletes,

@@ -284,7 +284,7 @@ export abstract class EngineStore extends BaseStore {
   }
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
-    const reads = await this.#reads();
+    const reads = await (selector.skipsUnreachable ? this.#partialReads() : this.#reads());
     try {
       yield* reads.series(selector);
     } catch (error) {
@@ -294,9 +294,9 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
-    const reads = await this.#reads();
+    const reads = await this.#shortcutReads();
     try {
-      return await reads.targets(selector);
+      return await reads?.targets(selector);
     } catch (error) {
       selector.signal?.throwIfAborted();
       throw this.#readFailure(error);
@@ -307,9 +307,9 @@ export abstract class EngineStore extends BaseStore {
     label: string,
     selector: SeriesSelector,
   ): Promise<readonly string[] | undefined> {
-    const reads = await this.#reads();
+    const reads = await this.#shortcutReads();
     try {
-      return await reads.labelValues(label, selector);
+      return await reads?.labelValues(label, selector);
     } catch (error) {
       selector.signal?.throwIfAborted();
       throw this.#readFailure(error);
@@ -317,7 +317,7 @@ export abstract class EngineStore extends BaseStore {
   }
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    const reads = await this.#reads();
+    const reads = await this.#partialReads();
     request.signal?.throwIfAborted();
     if (!isHostId(request.hostId)) return;
     try {
@@ -334,7 +334,7 @@ export abstract class EngineStore extends BaseStore {
 
   /** The samples of all series that match, host by host. */
   override async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
-    const reads = await this.#reads();
+    const reads = await this.#partialReads();
     try {
       for await (const hosts of reads.select(selector)) {
         for (let i = 0; i < hosts.length; i++) {
@@ -351,7 +351,7 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
-    return await (await this.#reads()).snapshot(request);
+    return await (await this.#shortcutReads())?.snapshot(request);
   }
 
   /**
@@ -370,7 +370,7 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
-    const reads = await this.#reads();
+    const reads = await this.#partialReads();
     try {
       yield* reads.usage(selector);
     } catch (error) {
@@ -381,8 +381,10 @@ export abstract class EngineStore extends BaseStore {
 
   /** The last values of evicted hosts have to be read back, which costs as much as finding about twenty hosts in the indexes. */
   override get isLatestCostly(): boolean {
-    const catalogue = this.#keeper.contents?.catalogue;
+    const { catalogue, peers } = this.#keeper.contents ?? {};
     if (catalogue === undefined) return false;
+    // A selection of samples can be partial, where the last values would fail.
+    if (peers?.isCutOff) return true;
     const { evicted, hostsInMemory } = catalogue;
     if (evicted.size <= readBackMax.hosts && evicted.series <= readBackMax.series) return false;
     const recent = evicted.within({ ...allTime, startMs: this.#deps.now() - recentMs });
@@ -607,6 +609,9 @@ export abstract class EngineStore extends BaseStore {
   }
 
   override async lossRecords(): Promise<readonly Loss[]> {
+    this.#assertOpen();
+    // The store has opened without its data, and has found no loss yet.
+    if (this.#keeper.storeId === undefined) return [];
     // The known losses are returned even while a server is down.
     await this.#keeper.contents?.peers?.catchUp().catch(() => {});
     return await listLosses(this.#readable(), this.#deps.now());
@@ -795,6 +800,32 @@ export abstract class EngineStore extends BaseStore {
 
   async #reads(): Promise<Reads> {
     return new Reads(await this.#current(), this.#options.maxSliceSamples);
+  }
+
+  /** For results that can say what is missing. While the log of a shared store is unreachable, they have what this process knows. */
+  async #partialReads(): Promise<Reads> {
+    const contents = this.#readable();
+    return new Reads(contents, this.#options.maxSliceSamples, await this.#outageOf(contents));
+  }
+
+  /** For results that callers can do without. @returns undefined if only {@link #partialReads} are possible */
+  async #shortcutReads(): Promise<Reads | undefined> {
+    const contents = this.#readable();
+    if ((await this.#outageOf(contents)) !== undefined) return undefined;
+    return new Reads(contents, this.#options.maxSliceSamples);
+  }
+
+  /** Catches up, or else returns what reads may lack. It throws if they might also have deleted samples. */
+  async #outageOf({ peers }: Contents): Promise<string | undefined> {
+    try {
+      await peers?.catchUp();
+      return undefined;
+    } catch (error) {
+      const failure = this.#readFailure(error);
+      const isUnavailable = failure instanceof StoreError && failure.code === "STORE_UNAVAILABLE";
+      if (!isUnavailable || !(await peers!.allowsPartialReads())) throw failure;
+      return `the newest samples, and those on unreachable servers, may be missing: ${failure.message}`;
+    }
   }
 
   #writable(): Contents {

@@ -35,6 +35,7 @@ import { periodChecksums } from "./checksums/period-checksums.ts";
 import type { ChunkFilter } from "./chunks/chunk-filter.ts";
 import { type ChunkSelectDeps, selectWithChunks, targetsInChunks } from "./chunks/chunk-select.ts";
 import { type ReadDeps, readColumns } from "./chunks/slice-reader.ts";
+import type { Loss } from "./database/damage.ts";
 import type { Database } from "./database/database.ts";
 import type { Journal } from "./journal/journal.ts";
 import { PartFilter } from "./query/part-filter.ts";
@@ -79,13 +80,14 @@ export class Reads {
   readonly #contents: ReadContents;
   readonly #deps: ReadDeps;
 
-  constructor(contents: ReadContents, maxSliceSamples: number) {
+  /** @param outage - why the contents may lack samples of any time. Reads then say so, and skip the segments that cannot be reached. */
+  constructor(contents: ReadContents, maxSliceSamples: number, outage?: string) {
     this.#contents = contents;
     this.#deps = {
       database: contents.database,
       head: contents.journal.head,
-      segments: contents.segments,
-      losses: contents.losses.open,
+      segments: outage === undefined ? contents.segments : reachableOf(contents.segments),
+      losses: outage === undefined ? contents.losses.open : [...contents.losses.open, lossOfOutage(outage)],
       maxSliceSamples,
       noteUnreadable: (reason) => contents.noteUnreadable(reason),
     };
@@ -273,7 +275,7 @@ export class Reads {
     const { selectors, range, hostIds } = request;
     if (selectors.some((matchers) => this.mayHaveChunks({ matchers, range, ...(hostIds && { hostIds }) })))
       return undefined;
-    return await takeSnapshot(this.#deps, request);
+    return await takeSnapshot({ ...this.#deps, segments: this.#contents.segments }, request);
   }
 
   checksums(request: ChecksumRequest): Promise<BigUint64Array> {
@@ -323,6 +325,10 @@ export class Reads {
       ...(skipsUnreachable && { segments: reachableOf(segments) }),
     };
   }
+}
+
+function lossOfOutage(what: string): Loss {
+  return { of: "journal", firstSequence: 0, lastSequence: 0, fromWallMs: 0, toWallMs: 0, ...allTime, what };
 }
 
 function reachableOf(list: SegmentList): SelectDeps["segments"] {

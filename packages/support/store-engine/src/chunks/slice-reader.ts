@@ -6,7 +6,8 @@ import type { FragmentList } from "../head/fragment-list.ts";
 import type { Head } from "../head/head.ts";
 import { blockEnd, HostBlocks } from "../host-blocks.ts";
 import { HostSegments } from "../query/host-segments.ts";
-import type { Segment, SegmentList } from "../segments/segment-list.ts";
+import type { SelectDeps } from "../query/select.ts";
+import type { Segment } from "../segments/segment-list.ts";
 import { readBlock } from "./block-reader.ts";
 import { BlockWalk } from "./block-walk.ts";
 import { recordsOfPartition } from "./stored-block.ts";
@@ -14,7 +15,7 @@ import { recordsOfPartition } from "./stored-block.ts";
 export interface ReadDeps {
   readonly database: Database;
   readonly head: Head;
-  readonly segments: SegmentList;
+  readonly segments: SelectDeps["segments"];
   readonly losses: readonly Loss[];
   readonly maxSliceSamples: number;
   /** Called with a message about data that cannot be read. */

@@ -21,6 +21,8 @@ export interface DeleterDeps extends CatalogueUpdateDeps, RecountDeps {
   /** Runs a task while no other process changes records. */
   readonly locked: <T>(task: () => Promise<T>) => Promise<T>;
   readonly isShared: boolean;
+  /** Makes a delete known to the processes that cannot read the log. */
+  readonly announce: (deletedMs: number) => Promise<void> | undefined;
   readonly now: () => number;
 }
 
@@ -194,6 +196,7 @@ export class Deleter {
     if (this.#record.begun !== undefined) await this.#hideBegun(this.#record.begun);
     const { unfinished } = this.#record;
     if (unfinished === undefined) return;
+    await this.#deps.announce(this.deletedMs);
     const { deletion, withRetired = [] } = unfinished;
     const hostIds = await updateCatalogue(this.#deps, deletion, withRetired);
     for (let i = 0; i < recountsMax; i++) await recount(this.#deps, hostIds, new DeletionFilter(deletion));

@@ -1,3 +1,4 @@
+import { Backoff } from "@mon/base/internal";
 import { type Fragment, StoreError } from "@mon/store";
 import type { Layout, SampleSlots } from "@mon/store/internal";
 import { sizeOfSamples } from "@mon/store/internal";
@@ -20,6 +21,7 @@ import {
   putWhole,
   recordHeadBytes,
 } from "./journal-record.ts";
+import type { JournalFile } from "./journals.ts";
 import { putReferences, referencesSizeMax, runCountAt } from "./referenced-samples.ts";
 import { type InstantRange, noInstants, type RecentInstants } from "./sequence-record.ts";
 import { columnsSizeMax, putColumns } from "./written-columns.ts";
@@ -41,7 +43,12 @@ export interface JournalDeps {
   readonly maxBatchBytes: number;
   readonly buffers: BufferPool;
   readonly progress: DiskProgress;
+  /** Waits before a commit is repeated. It rejects when the store is closing. */
+  readonly waitToRepeat: (ms: number) => Promise<void>;
 }
+
+/** A commit is repeated for as long as a failover may take. */
+const repeats = { msMin: 20, msMax: 250, totalMsMax: 30_000 } as const;
 
 /** A record that is being filled, or waits to be written. */
 interface Commit {
@@ -60,6 +67,8 @@ interface Commit {
   end: number;
   endEntry: number;
   readonly completion: PromiseWithResolvers<void>;
+  /** Like `completion`, but it also rejects when this or an earlier record has to be repeated. */
+  readonly firstAttempt: PromiseWithResolvers<void>;
 }
 
 /**
@@ -68,7 +77,7 @@ interface Commit {
  * record's buffer, which then serves reads as part of the head.
  *
  * A failed commit ends the journal, because a failed sync must not be retried. The queued records fail too, so the sequence
- * numbers on disk have no gaps.
+ * numbers on disk have no gaps. Where the file allows it, a commit is repeated first, and the journal is only interrupted meanwhile.
  */
 export class Journal {
   readonly head: Head;
@@ -83,6 +92,9 @@ export class Journal {
   /** Settles with the commit of the newest record. */
   #newest: Promise<void> = Promise.resolve();
   #failure: StoreError | undefined;
+  #interruption: StoreError | undefined;
+  /** Whether a commit has succeeded since the store was opened. Opening does not wait for repetitions. */
+  #isProven = false;
   #committing: Promise<void> | undefined;
   #queuedBytes = 0;
   /** The offset of the last appended entry, for {@link undo}. */
@@ -110,6 +122,11 @@ export class Journal {
 
   get failure(): StoreError | undefined {
     return this.#failure;
+  }
+
+  /** Why a commit is being repeated, if one is. Writes must be refused meanwhile. */
+  get interruption(): StoreError | undefined {
+    return this.#interruption;
   }
 
   /**
@@ -211,9 +228,11 @@ export class Journal {
       wholes: new Map(),
       end: start + headBytes,
       completion: Promise.withResolvers<void>(),
+      firstAttempt: Promise.withResolvers<void>(),
     };
     // Callers that added to it handle its failure; a record that nothing awaits must not end the process.
     commit.completion.promise.catch(() => {});
+    commit.firstAttempt.promise.catch(() => {});
     this.#newest = commit.completion.promise;
     this.#open = commit;
     this.#queue.push(commit);
@@ -244,6 +263,13 @@ export class Journal {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#queue.length > 0) this.#committing ??= this.#commitAll();
     return this.#newest;
+  }
+
+  /** As {@link sync}, but it does not wait for the end of an interruption. The records may then still become durable. */
+  syncPromptly(): Promise<void> {
+    if (this.#interruption !== undefined) return Promise.reject(this.#interruption);
+    const synced = this.sync();
+    return this.#queue.at(-1)?.firstAttempt.promise ?? synced;
   }
 
   /** Commits an empty record, to test that the disk is writable. */
@@ -290,6 +316,7 @@ export class Journal {
       this.#lastSequence = sequence;
       this.#queuedBytes -= commit.end - commit.entriesStart;
       this.#deps.highWater.note("journal", { sequence, wallMs, recent });
+      commit.firstAttempt.resolve();
       commit.completion.resolve();
     }
     this.#committing = undefined;
@@ -314,16 +341,40 @@ export class Journal {
       length: commit.end - commit.entriesStart,
     };
     putRecordHead(buffer.bytes, buffer.view, commit.entriesStart - recordHeadBytes, head, tail.seed);
-    const file = await generation.file;
-    await file.commit(buffer.bytes.subarray(start, end), tail.position);
+    await this.#write(await generation.file, buffer.bytes.subarray(start, end), tail.position);
     generation.tail = { position: tail.position + end - start, seed: tail.seed };
   }
 
+  async #write(file: JournalFile, bytes: Uint8Array, position: number): Promise<void> {
+    let backoff: Backoff | undefined;
+    for (let waitedMs = 0; ; ) {
+      try {
+        await file.commit(bytes, position);
+        break;
+      } catch (cause) {
+        if (!file.canRepeat || !this.#isProven || waitedMs >= repeats.totalMsMax) throw cause;
+        this.#interruption = failureOf(cause, this.#deps.location);
+        this.#close();
+        for (const { firstAttempt } of this.#queue) firstAttempt.reject(this.#interruption);
+        backoff ??= new Backoff(repeats);
+        const ms = backoff.next();
+        waitedMs += ms;
+        await this.#deps.waitToRepeat(ms).catch(() => Promise.reject(cause));
+      }
+    }
+    this.#interruption = undefined;
+    this.#isProven = true;
+  }
+
   #fail(failure: StoreError): void {
+    this.#interruption = undefined;
     this.#failure = failure;
     this.#open = undefined;
     this.#queuedBytes = 0;
-    for (const lost of this.#queue.splice(0)) lost.completion.reject(failure);
+    for (const { firstAttempt, completion } of this.#queue.splice(0)) {
+      firstAttempt.reject(failure);
+      completion.reject(failure);
+    }
     this.#deps.onFailure(failure);
   }
 

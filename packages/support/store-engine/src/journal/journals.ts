@@ -6,6 +6,8 @@ export interface JournalFile {
   readonly path: string;
   /** Whether records can be added to what an earlier opening wrote. */
   readonly canContinue: boolean;
+  /** Whether the commit that has just failed may be made again, with the same arguments. A failed sync of a disk must never be. */
+  readonly canRepeat?: boolean;
   /** Returns the whole content. Bytes that were lost are zeros. */
   read(): Promise<Uint8Array>;
   /** Writes bytes at a position, which follows the last record; they are durable when it resolves. */

@@ -19,7 +19,8 @@ export async function listLosses(contents: Contents, nowMs: number): Promise<Los
     range: { startMs: loss.startMs, endMs: loss.endMs },
     ...writtenUntil(loss.of === "table" ? nowMs : loss.toWallMs),
   }));
-  for (const segment of segments.all) {
+  // A process that cannot read the log may miss a segment only because another has replaced it.
+  for (const segment of contents.peers?.isCutOff ? [] : segments.all) {
     const { damage, info } = segment;
     if (damage === undefined) continue;
     const hostIds = listedHosts((await segment.readableDirectory())?.hosts.keys() ?? []);

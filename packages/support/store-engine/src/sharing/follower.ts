@@ -191,6 +191,7 @@ export class Follower {
     const listed = new Map<string, SegmentRecord | undefined>();
     const removals: RemovalRecord[] = [];
     const flushed: FollowedJournal[] = [];
+    let deletes: DeleteRecord | undefined;
     // The payloads have the types of their spaces.
     for (const [text, payload] of change.records) {
       const key = Buffer.from(text, "latin1");
@@ -202,7 +203,7 @@ export class Follower {
       else if (key[0] === space.removal) removals.push(payload as RemovalRecord);
       else if (key[0] === space.journal && writerOf(name) === this.#deps.memberId) throw fail("refused");
       else if (key[0] === space.journal) this.follow(name, payload as JournalRecord);
-      else if (key[0] === space.deletes) deleter.follow(payload as DeleteRecord);
+      else if (key[0] === space.deletes) deletes = payload as DeleteRecord;
       else if (key[0] === space.trimmed) trimmer.trimmedMs = (payload as TrimRecord).trimmedMs;
       else if (key[0] === space.metadata)
         await this.#describe(name, payload as Record<string, string>, change);
@@ -210,6 +211,8 @@ export class Follower {
         flushed.push(await this.#finish((payload as Replaced).journal!, reads));
     }
     segments.follow(listed, removals);
+    // A delete counts as known only together with its tombstones.
+    if (deletes !== undefined) deleter.follow(deletes);
     if (change.affectsReads) onChange();
     for (const journal of flushed) this.drop(journal);
     for (const hostId of change.hostIds) this.#outdated.set(hostId, change.covered);

@@ -60,6 +60,8 @@ export class Peers {
   /** For each lossy journal of a former member, the heartbeat at which this process first had to adopt it. */
   readonly #lossySince = new WeakMap<FollowedJournal, number>();
   #beats = 0;
+  /** Since when all attempts to catch up have failed. */
+  #cutOffMs: number | undefined;
   /** The names of the journals that the predecessor has written. */
   readonly #inherited: readonly string[];
 
@@ -108,7 +110,30 @@ export class Peers {
         "STORE_UNAVAILABLE",
         "the server has lost earlier writes, which are being restored",
       );
-    await this.#deps.session.catchUp();
+    try {
+      await this.#deps.session.catchUp();
+      this.#cutOffMs = undefined;
+    } catch (error) {
+      this.#cutOffMs ??= this.#deps.now();
+      throw error;
+    }
+  }
+
+  /** Whether the last attempt to reach the log has failed. */
+  get isCutOff(): boolean {
+    return this.#cutOffMs !== undefined;
+  }
+
+  /**
+   * Whether the contents may be read although they cannot catch up. They must have no sample that was deleted (P9). During a failover,
+   * reads rather fail, because a partial result can raise an alert. It never rejects.
+   */
+  async allowsPartialReads(): Promise<boolean> {
+    const { storage, session, deleter, now } = this.#deps;
+    if (now() - (this.#cutOffMs ?? now()) < storage.times.silentMs) return false;
+    const postedMs = await storage.notices?.lastMs().catch(() => undefined);
+    if (session.failure !== undefined || this.#predecessor !== undefined) return false;
+    return postedMs !== undefined && postedMs <= deleter.deletedMs;
   }
 
   /** See {@link MemberState}. */
@@ -203,10 +228,11 @@ export class Peers {
         await membership.expelSilent();
       } catch {
         // Reads and writes report a storage that cannot be reached.
+        this.#cutOffMs ??= this.#deps.now();
         continue;
       }
       const count = ++this.#beats;
-      this.#start("follow", () => session.catchUp().catch(() => {}));
+      this.#start("follow", () => this.catchUp().catch(() => {}));
       if (this.#othersRequests.some((id) => !this.#fulfilled.includes(id)))
         this.#start("fulfil", () => this.#fulfil());
       if (cache.isFull) this.#start("evict", () => cache.makeRoom([], true));

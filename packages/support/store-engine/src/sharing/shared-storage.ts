@@ -70,6 +70,8 @@ export interface SharingTimes {
 /** What the processes that share a store need beside its records, journals and blobs. Errors are `StoreError`s. */
 export interface SharedStorage {
   readonly times: SharingTimes;
+  /** Keeps the time of the last delete where it can be read while the log cannot. Undefined if there is no such place. */
+  readonly notices: { post(deletedMs: number): Promise<void>; lastMs(): Promise<number> } | undefined;
 
   /** Returns the last entry of the log; undefined if there is no log. */
   lastEntry(): Promise<LogCursor | undefined>;

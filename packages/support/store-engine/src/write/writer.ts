@@ -157,7 +157,7 @@ export class Writer {
     );
     this.#deps.burst.add(this.#deps.journal.queuedBytes - queuedBytes, nowMs);
     try {
-      await this.#deps.journal.sync();
+      await this.#deps.journal.syncPromptly();
     } catch (failure) {
       const reason = messageOf(failure);
       return fates.map((fate) => (fate.status === "stored" ? retry(reason) : fate));
@@ -167,7 +167,8 @@ export class Writer {
 
   /** The reason why writes are currently refused, if they are. */
   get #refusal(): string | undefined {
-    const failure = this.#deps.journal.failure ?? this.#deps.batches.failure;
+    const failure =
+      this.#deps.journal.failure ?? this.#deps.journal.interruption ?? this.#deps.batches.failure;
     if (failure !== undefined) return failure.message;
     if (this.#deps.signal.aborted) return "the store is being closed";
     const { queuedBytes } = this.#deps.journal;
