@@ -297,6 +297,46 @@ it("loses nothing when the manifest goes back", async () => {
   expect(await next.store.latest(["h"])).toMatchObject([{ samples: [{ value: 3 }] }]);
 });
 
+it.each([1, 2])(
+  "repeats a delete that a failover has undone, and keeps later samples (P9), with %i processes",
+  async (count) => {
+    const deleter = await start();
+    const writer = count === 1 ? deleter : await start();
+    await writeAndFlush(writer, 1);
+    await writer.write(report(2));
+    await deleter.write(fragmentFromSamples("h", t0, [{ name: "deleted", value: 9 }]));
+    const goBack = await saveManifest();
+    await deleter.store.deleteSamples(everything);
+    await writeAndFlush(writer, 3);
+    await writer.write(report(0));
+    await deleter.read();
+    await goBack();
+    for (const process of [deleter, writer])
+      expect(await process.read()).toEqual({ values: [0, 3], isPartial: false });
+    for (const { store } of [deleter, writer]) await store.close();
+    const next = await start();
+    expect(await next.read()).toEqual({ values: [0, 3], isPartial: false });
+    expect(await next.store.latest(["h"])).toMatchObject([{ samples: [{ name: "a", value: 3 }] }]);
+  },
+);
+
+it.each(["before", "after"])(
+  "continues its journal without reopening when the link breaks %s a commit",
+  async (moment) => {
+    const [writer, reader] = [await start(), await start()];
+    await writer.write(report(1));
+    const journal = await longestJournal();
+    const length = await server.redis.llen(journal);
+    writer.cutAt((tag) => tag.includes(":"), moment === "after");
+    expect(await writer.write(report(2))).toBe("retry");
+    await writer.writeAgain(report(3));
+    expect(await server.redis.llen(journal)).toBe(length + 2);
+    for (const process of [writer, reader])
+      expect(await process.read()).toEqual({ values: [1, 2, 3], isPartial: false });
+    expect(writer.warnings).toEqual([]);
+  },
+);
+
 it("reports the loss when a flush is lost together with the end of its journal", async () => {
   const process = await start();
   await process.write(report(1));

@@ -19,7 +19,10 @@ for (const method of ["send", "sendUnlessSplit", "read", "readUnlessSplit"] as c
     if (starting !== undefined && !processes.has(this)) processes.set(this, starting);
     const pause = processes.get(this)?.pass(method.startsWith("send") && args[0]);
     if (pause !== undefined) await pause;
-    return await original.apply(this, args);
+    const cut = method === "send" ? processes.get(this)?.takeCut(args[0]) : undefined;
+    if (cut === undefined) return await original.apply(this, args);
+    if (cut.isExecuted) await original.apply(this, args);
+    throw new StoreError("STORE_UNAVAILABLE", "the link was cut");
   }
   Object.assign(BinaryCommands.prototype, { [method]: held });
 }
@@ -31,6 +34,7 @@ export class EngineProcess {
   readonly warnings: string[] = [];
   isDead = false;
   #diesAt: ((tag: string) => boolean) | undefined;
+  #cut: { readonly test: (tag: string) => boolean; readonly isExecuted: boolean } | undefined;
   #pause: PromiseWithResolvers<void> | undefined;
 
   private constructor(deps: RedisEngineStoreDeps) {
@@ -66,6 +70,18 @@ export class EngineProcess {
   /** Dies instead of the first write that passes a test. */
   dieAt(test: (tag: string) => boolean): void {
     this.#diesAt = test;
+  }
+
+  /** Fails the first write that passes a test, before or after the server has executed it. */
+  cutAt(test: (tag: string) => boolean, isExecuted: boolean): void {
+    this.#cut = { test, isExecuted };
+  }
+
+  takeCut(tag: string): { readonly isExecuted: boolean } | undefined {
+    const cut = this.#cut;
+    if (!cut?.test(tag)) return undefined;
+    this.#cut = undefined;
+    return cut;
   }
 
   async kill(): Promise<void> {

@@ -7,6 +7,7 @@ import { describeLoss } from "./database/damage.ts";
 import { DiskProgress, hungAfterMs } from "./disk-progress.ts";
 import { failureOf } from "./failure.ts";
 import type { LevelStoreOptions } from "./options.ts";
+import { DeleteHistory } from "./sharing/delete-history.ts";
 import type { Predecessor } from "./sharing/succession.ts";
 import type { Reserve } from "./storage.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
@@ -62,6 +63,7 @@ export class ContentsKeeper {
   #contents: Contents | undefined;
   #outage: Outage | undefined;
   #predecessor: Predecessor | undefined;
+  readonly #history = new DeleteHistory();
 
   constructor(deps: ContentsKeeperDeps) {
     const { backend, logger } = deps;
@@ -189,6 +191,7 @@ export class ContentsKeeper {
         progress: this.progress,
         acknowledged: this.#outage?.acknowledged,
         predecessor: this.#predecessor,
+        history: this.#history,
         others: this.#deps.others,
         onUpkeepRetry: (error) => {
           logger?.warn({ directory, error }, "the upkeep of the shared store has failed; it is repeated");

@@ -39,6 +39,7 @@ import { Resumption } from "./retirement/resumption.ts";
 import type { RetiredReadDeps } from "./retirement/retired-reads.ts";
 import { policyOf, Retirer } from "./retirement/retirer.ts";
 import { damagedSegmentName, hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
+import type { DeleteHistory } from "./sharing/delete-history.ts";
 import { Peers } from "./sharing/peers.ts";
 import { openLog, Session } from "./sharing/session.ts";
 import type { LogCursor } from "./sharing/shared-storage.ts";
@@ -75,6 +76,7 @@ export interface ContentsDeps extends Storage {
   readonly acknowledged: number | undefined;
   /** When reopening a shared store: the result of the last {@link Contents.close}. */
   readonly predecessor: Predecessor | undefined;
+  readonly history: DeleteHistory;
   readonly others: OthersListener;
   /** Called when work for the other processes of a shared store has failed. */
   readonly onUpkeepRetry: (error: unknown) => void;
@@ -170,6 +172,7 @@ export class Contents {
         {
           ...deps,
           storage,
+          listed: () => this.segments.all.map(({ info }) => info.name),
           onFailure,
           signal: this.#end.signal,
           state: () => this.peers!.state(),
@@ -333,6 +336,7 @@ export class Contents {
           session,
           storeId: this.storeId,
           predecessor: deps.predecessor,
+          history: deps.history,
           stored: this.stored,
           segments: this.segments,
           losses: this.losses,

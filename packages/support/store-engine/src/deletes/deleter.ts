@@ -26,6 +26,14 @@ export interface DeleterDeps extends CatalogueUpdateDeps, RecountDeps {
   readonly now: () => number;
 }
 
+/** A delete that a failover may have undone. */
+interface RepeatedDelete {
+  readonly deletion: Deletion;
+  readonly deletedMs: number;
+  /** Returns a test for the names of the segments whose samples are from before the delete. */
+  readonly findCovered: () => Promise<(name: string) => boolean>;
+}
+
 /** A count of retired series is repeated this often if they change meanwhile. After that it is left to `pack`. */
 const recountsMax = 3;
 
@@ -107,6 +115,23 @@ export class Deleter {
     });
   }
 
+  /** Makes a delete of a shared store again, unless the store still has it. It keeps its time, by which the others know that. */
+  repeat(repeated: RepeatedDelete): Promise<void> {
+    const { deletion, deletedMs } = repeated;
+    const { afterFlush, locked } = this.#deps;
+    return this.#inTurn(async () => {
+      if (this.deletedMs >= deletedMs) return;
+      await afterFlush(async () => {
+        await locked(async () => {
+          await this.#finish();
+          if (this.deletedMs < deletedMs)
+            await this.#hide(new Tombstone(deletion), deletion, undefined, repeated);
+        });
+        await this.#finish();
+      });
+    });
+  }
+
   /** Completes a delete that a crash or a failure has interrupted. */
   finish(): Promise<void> {
     return this.#inTurn(() => this.#finish());
@@ -155,17 +180,26 @@ export class Deleter {
     await this.#hide(new Tombstone(deletion), deletion, mark);
   }
 
-  async #hide(tombstone: Tombstone, deletion: Deletion, mark: DeleteMark | undefined): Promise<void> {
+  async #hide(
+    tombstone: Tombstone,
+    deletion: Deletion,
+    mark: DeleteMark | undefined,
+    repeated?: RepeatedDelete,
+  ): Promise<void> {
     const { merger, segments, exclusively } = this.#deps;
     const withRetired = await this.#hostsWithRetired(deletion);
     const unfinished = { deletion, mark, ...(withRetired.length > 0 && { withRetired }) };
-    const deletedMs = this.#deps.isShared ? Math.max(this.#deps.now(), this.deletedMs + 1) : undefined;
+    const deletedMs =
+      repeated?.deletedMs ??
+      (this.#deps.isShared ? Math.max(this.#deps.now(), this.deletedMs + 1) : undefined);
     const record = { mark: this.mark, deletedMs, unfinished };
     await merger.delete(tombstone.deletion.range, async () => {
       // Segments that are flushed from now on have only samples that were written after the delete began.
       const affected: Segment[] = [];
+      const isCovered = (await repeated?.findCovered()) ?? (() => true);
       for (const segment of segments.all)
-        if (await mayHave(segment, tombstone.deletion)) affected.push(segment);
+        if (isCovered(segment.info.name) && (await mayHave(segment, tombstone.deletion)))
+          affected.push(segment);
       // A flush that has listed its segments must be complete, or a replay of its journal would undo a part of the delete.
       await exclusively(() =>
         this.#write(record, (batch) => {

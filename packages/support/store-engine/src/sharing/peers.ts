@@ -3,6 +3,7 @@ import { StoreError } from "@mon/store";
 import type { Deleter } from "../deletes/deleter.ts";
 import type { Generation } from "../head/generation.ts";
 import { recordOfSegment } from "../segments/segment-list.ts";
+import type { DeleteHistory } from "./delete-history.ts";
 import type { FollowedJournal } from "./followed-journal.ts";
 import { Follower, type FollowerDeps } from "./follower.ts";
 import { emptyMark, type JournalMark, journalName, markOf, writerOf } from "./journal-mark.ts";
@@ -22,7 +23,8 @@ export interface PeersDeps
   readonly session: Session;
   readonly storeId: string;
   readonly retirer: FollowerDeps["retirer"] & SharedFlushDeps["retirer"];
-  readonly deleter: Pick<Deleter, "follow" | "finish" | "deletedMs">;
+  readonly deleter: Pick<Deleter, "follow" | "finish" | "repeat" | "deletedMs">;
+  readonly history: DeleteHistory;
   readonly predecessor: Predecessor | undefined;
   /** Flushes the whole journal of this process. */
   readonly flush: () => Promise<void>;

@@ -12,12 +12,13 @@ import type { SegmentInfo } from "../segments/format.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { journalName, sharedLoss } from "./journal-mark.ts";
 import { Membership, type MembershipDeps } from "./membership.ts";
-import { SharedLog } from "./shared-log.ts";
+import { SharedLog, type SharedLogDeps } from "./shared-log.ts";
 import { type JournalRecord, journalKey, putReplaced, replacedSegmentOf } from "./shared-records.ts";
 import type { LogBreak, LogCursor, SharedStorage } from "./shared-storage.ts";
 
 export interface SessionDeps
-  extends Pick<MembershipDeps, "state" | "onRoster" | "catchUp" | "wait" | "signal"> {
+  extends Pick<MembershipDeps, "state" | "onRoster" | "catchUp" | "wait" | "signal">,
+    Pick<SharedLogDeps, "history" | "listed"> {
   readonly storage: SharedStorage;
   readonly journals: Journals;
   readonly location: string;
@@ -47,7 +48,7 @@ export class Session {
   constructor(deps: SessionDeps, cursor: LogCursor) {
     const { memberId, fail } = this;
     this.#deps = deps;
-    this.log = new SharedLog({ storage: deps.storage, memberId, fail }, cursor);
+    this.log = new SharedLog({ ...deps, memberId, fail }, cursor);
     this.membership = new Membership({
       ...deps,
       memberId,

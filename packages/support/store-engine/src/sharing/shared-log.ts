@@ -2,6 +2,8 @@ import type { StoreError } from "@mon/store";
 import type { Operation } from "../database/database.ts";
 import { hostOfKey, space } from "../database/key.ts";
 import { jsonOfPayload, unseal } from "../database/record.ts";
+import type { DeleteRecord } from "../deletes/delete-record.ts";
+import type { DeleteHistory } from "./delete-history.ts";
 import type { Replaced } from "./shared-records.ts";
 import type { LogBreak, LogCursor, SharedStorage } from "./shared-storage.ts";
 
@@ -26,6 +28,9 @@ export interface Change {
 export interface SharedLogDeps {
   readonly storage: SharedStorage;
   readonly memberId: string;
+  readonly history: DeleteHistory;
+  /** Returns the names of the listed segments. */
+  readonly listed: () => readonly string[];
   /** Ends the use of the store, and returns the error to throw. */
   readonly fail: (cause: LogBreak | "refused") => StoreError;
 }
@@ -88,6 +93,7 @@ export class SharedLog {
     this.#noteReplaced(change);
     const entry = await storage.append({ memberId, after, batch, operations, text: JSON.stringify(change) });
     if (typeof entry === "string") throw fail(entry);
+    this.#noteHistory(change);
     if (entry.index > this.#written.index) this.#written = entry;
   }
 
@@ -96,6 +102,15 @@ export class SharedLog {
       if (key.charCodeAt(0) !== space.replaced) continue;
       if (payload === null) this.replaced.delete(key);
       else this.replaced.set(key, payload as Replaced);
+    }
+  }
+
+  #noteHistory({ records }: Change): void {
+    const { history, listed } = this.#deps;
+    for (const [key, payload] of records) {
+      if (payload === null) continue;
+      if (key.charCodeAt(0) === space.replaced) history.noteReplaced(payload as Replaced);
+      if (key.charCodeAt(0) === space.deletes) history.noteRecord(payload as DeleteRecord, listed);
     }
   }
 
@@ -112,6 +127,7 @@ export class SharedLog {
         if (change.author !== memberId) {
           await apply(change);
           this.#noteReplaced(change);
+          this.#noteHistory(change);
         }
         this.#applied = { index, id };
       }

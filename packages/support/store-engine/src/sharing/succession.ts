@@ -1,6 +1,6 @@
 /**
  * A process that opens a shared store again still knows its journals and segments. If the manifest has gone back meanwhile, or was
- * lost, it lists again those that exist, and records the loss of the others.
+ * lost, it lists again those that exist, and records the loss of the others. It also repeats the deletes that were undone.
  */
 import type { Loss } from "../database/damage.ts";
 import type { Database } from "../database/database.ts";
@@ -14,6 +14,7 @@ import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";
 import { noInstants, widen } from "../journal/sequence-record.ts";
 import { rangeOfSegment } from "../segments/format.ts";
 import { putSegment, type Segment, type SegmentList, type SegmentRecord } from "../segments/segment-list.ts";
+import type { DeleteHistory, PastDelete } from "./delete-history.ts";
 import type { Follower } from "./follower.ts";
 import { type JournalMark, sharedLoss } from "./journal-mark.ts";
 import type { MemberState } from "./membership.ts";
@@ -44,7 +45,8 @@ export interface SuccessionDeps extends HostWriterDeps {
   readonly segments: SegmentList;
   readonly cache: HostCache;
   readonly losses: KnownLosses;
-  readonly deleter: Pick<Deleter, "deletedMs">;
+  readonly deleter: Pick<Deleter, "deletedMs" | "repeat">;
+  readonly history: DeleteHistory;
   readonly follower: Follower;
   readonly now: () => number;
   readonly noteUnreadable: (reason: string) => void;
@@ -78,6 +80,21 @@ export async function succeed(deps: SuccessionDeps, former: Predecessor, isBehin
     const lost = isBehind ? await relist(deps, former, all) : [];
     await record(deps, [...shortened(all), ...ofJournals(), ...lost]);
   });
+  for (const past of isBehind ? [...deps.history.deletes] : [])
+    await deps.deleter.repeat({
+      ...past,
+      findCovered: async () => coveredBy(past, [...(await replaced()).values()]),
+    });
+}
+
+/** Returns a test for the segments that a delete covers, or that were made from what it covers. */
+function coveredBy({ covers }: PastDelete, replaced: readonly Replaced[]): (name: string) => boolean {
+  const isCovered = (name: string): boolean => {
+    if (covers(name)) return true;
+    const { journal, segments = [] } = replaced.find(({ outputs }) => outputs.includes(name)) ?? {};
+    return journal === undefined ? segments.some(({ info }) => isCovered(info.name)) : covers(journal.name);
+  };
+  return isCovered;
 }
 
 async function relist(
