@@ -31,6 +31,7 @@ import { extraParameterRefusal } from "./extra-parameters.ts";
 import { watchHandshakes, watchHttp1 } from "./failed-connections.ts";
 import { OwnNames } from "./own-names.ts";
 import type { Page } from "./page.ts";
+import { type RefusalBody, type RefusalStatus, refusalBody, textBody } from "./refusal-body.ts";
 import { headBytesMax, headerRefusal, IncompleteHeads } from "./request-heads.ts";
 import type { RpcHandler } from "./rpc-handler.ts";
 import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls.ts";
@@ -258,14 +259,14 @@ export class HttpServer {
       await finished(request.resume()).catch(() => {});
       // Prometheus retries a write after a 503, but by default drops it after a 429.
       if (isCall) refuseCallNearLimit(request, response, overload);
-      else refuse(response.setHeader("retry-after", retryAfterSeconds), 503, overload);
+      else refuseAsRoute(response.setHeader("retry-after", retryAfterSeconds), 503, overload);
       return;
     }
     const isOpenToAll = !isCall && (found === undefined || audiences.get(found.operation) === "anyone");
     const unfiltered = isOpenToAll ? undefined : extraParameterRefusal(request.url ?? "", path);
     if (unfiltered !== undefined) {
       rpc.failedWrites?.addStatus(attemptOf(request), 400, unfiltered);
-      refuse(response.setHeader("connection", "close"), 400, unfiltered);
+      refuseAsRoute(response.setHeader("connection", "close"), 400, unfiltered);
       return;
     }
     if (isCall) {
@@ -305,7 +306,7 @@ export class HttpServer {
 function denyAccess(response: ServerResponse, { code, reason, retryDelayMs }: AccessRefusal): void {
   if (code === "UNAUTHENTICATED") response.setHeader("www-authenticate", "Bearer");
   if (retryDelayMs !== undefined) response.setHeader("retry-after", Math.ceil(retryDelayMs / 1_000));
-  refuse(response, statuses[code], reason);
+  refuseAsRoute(response, statuses[code], reason);
 }
 
 const statuses = {
@@ -316,6 +317,15 @@ const statuses = {
 } as const satisfies Record<AccessRefusal["code"], number>;
 
 function refuse(response: ServerResponse, status: number, message: string): void {
-  response.writeHead(status, { "content-type": "text/plain; charset=utf-8" });
-  response.end(`${message}\n`);
+  send(response, status, textBody(message));
+}
+
+function refuseAsRoute(response: ServerResponse, status: RefusalStatus, message: string): void {
+  const { req: request } = response;
+  const refused = { path: pathOf(request), contentType: request.headers["content-type"] };
+  send(response, status, refusalBody(refused, status, message));
+}
+
+function send(response: ServerResponse, status: number, { contentType, body }: RefusalBody): void {
+  response.writeHead(status, { "content-type": contentType }).end(body);
 }
