@@ -1,6 +1,7 @@
 import type { SecureClientSessionOptions } from "node:http2";
 import { type CallOptions, type Client, createClient, type Interceptor } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
+import { hostIdFromAddress } from "@mon/base/internal";
 import {
   AccessService,
   AdminService,
@@ -247,11 +248,13 @@ const suggestionsMax = 3;
  * @throws {MonctlError} MONCTL_NOT_FOUND for the first unknown host
  */
 export async function assertKnownHosts(broker: Broker, hosts: Iterable<string>): Promise<void> {
-  for (const prefix of hosts) {
+  for (const hostId of hosts) {
+    // A value of `instance` is mostly the id with a port.
+    const prefix = hostIdFromAddress(hostId) || hostId;
     const { hosts: found } = await broker.query.listHosts({ prefix, pageSize: suggestionsMax }, broker.call);
-    if (found.some((host) => host.hostId === prefix)) continue;
+    if (found.some((host) => host.hostId === hostId)) continue;
     const similar = found.map((host) => host.hostId).join(", ");
-    throw new MonctlError("MONCTL_NOT_FOUND", `unknown host "${prefix}"`, {
+    throw new MonctlError("MONCTL_NOT_FOUND", `unknown host "${hostId}"`, {
       hint: similar === "" ? "list them with: monctl hosts" : `did you mean ${similar}?`,
     });
   }

@@ -116,7 +116,8 @@ function summaryText(response: FindChangesResponse): string {
 function columnsOf(by: ChangeGrouping): Column[] {
   const right = (title: string): Column => ({ title, align: "right" });
   return [
-    { title: by.toUpperCase() },
+    // The broker groups by the label `instance`, which for a scraped host is its id with a port.
+    { title: by === "host" ? "INSTANCE" : "METRIC" },
     right("SCORE"),
     right("CHANGED"),
     { title: "TREND" },

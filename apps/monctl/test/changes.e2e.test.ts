@@ -41,10 +41,10 @@ describe("monctl changes", { timeout: 60_000 }, () => {
     );
     expect(table.join("\n")).toMatchInlineSnapshot(`
       "
-      HOST   SCORE  CHANGED  TREND                   BEFORE    DURING  ONSET  SERIES
-      db-1    0.86      2/2  ▁▁▁▁▁▁▁▁▁▁│▁▁▁▁▁▇████  1 KiB/s  10 KiB/s   +28m  disk_written_bytes_total{device="sd\\u001b"}
-                             ▁▁▁▁▁▁▁▁▁▁│██████████        2         8     0s  queue_length
-      web-1   0.42      1/2  ▄▄▄▄▄▄▄▄▄▄│▄▄▄▄              4   stopped   +20m  workers
+      INSTANCE  SCORE  CHANGED  TREND                   BEFORE    DURING  ONSET  SERIES
+      db-1       0.86      2/2  ▁▁▁▁▁▁▁▁▁▁│▁▁▁▁▁▇████  1 KiB/s  10 KiB/s   +28m  disk_written_bytes_total{device="sd\\u001b"}
+                                ▁▁▁▁▁▁▁▁▁▁│██████████        2         8     0s  queue_length
+      web-1      0.42      1/2  ▄▄▄▄▄▄▄▄▄▄│▄▄▄▄              4   stopped   +20m  workers
       "
     `);
     expect(stderr).toBe("");

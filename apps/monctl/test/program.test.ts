@@ -91,6 +91,12 @@ describe.concurrent("the program", () => {
     expect(stderr).toContain("did you mean web-1, web-2?");
   });
 
+  it("names the host of an instance that is given as a host", async () => {
+    const { code, stderr } = await connected(["query", "up", "--host", "web-1:9100"]);
+    expect(code).toBe(3);
+    expect(stderr).toContain("did you mean web-1?");
+  });
+
   it("exits 7 when a broker does not answer within the timeout", async () => {
     await using silent = await startSilent();
     const { code, stdout } = await monctl(["status", "--json", "--broker", silent.url, "--timeout", "2s"]);
