@@ -1,5 +1,8 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { createClient } from "@connectrpc/connect";
+import { createConnectTransport } from "@connectrpc/connect-node";
+import { Kind, MetadataService } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
@@ -61,6 +64,35 @@ async function dataOf(path: string): Promise<ReturnType<typeof JSON.parse>> {
   expect(error).toBeUndefined();
   return data;
 }
+
+it("takes a metric's kind from its metadata, which ends with the delete of its last series", async () => {
+  const post = async (path: string, body: string | Uint8Array = ""): Promise<void> =>
+    expect((await fetch(`${broker.httpUrl}/api/v1/${path}`, { method: "POST", body })).status).toBe(204);
+  const metadata = createClient(
+    MetadataService,
+    createConnectTransport({ baseUrl: broker.httpUrl, httpVersion: "1.1" }),
+  );
+  const helps = async (): Promise<string[]> =>
+    Object.values<{ help: string }[]>(await dataOf("metadata")).flatMap(
+      ([first]) => first!.help.match(/^My .*/) ?? [],
+    );
+  await metadata.describeMetrics({
+    metrics: ["delay", "unused"].map((name) => ({ name, type: "summary", help: `My ${name}` })),
+  });
+  const samples: [number, number][] = [[1_000 * t, 1]];
+  await post(
+    "write",
+    writeBody(
+      ["delay_count", "delay_sum"].map((name) => ({ labels: { __name__: name, instance: "h1" }, samples })),
+    ),
+  );
+  const { metrics } = await broker.query.listMetrics({ hosts: ["h1"] });
+  expect(metrics.map(({ kind }) => kind)).toEqual([Kind.COUNTER, Kind.COUNTER, Kind.UNSPECIFIED]);
+  await post("admin/tsdb/delete_series?match[]=delay_count");
+  expect(await helps()).toEqual(["My delay", "My unused"]);
+  await post("admin/tsdb/delete_series?match[]=delay_sum");
+  expect(await helps()).toEqual(["My unused"]);
+});
 
 describe("the parameters of Prometheus's API", () => {
   it.each([

@@ -29,7 +29,7 @@ import type { Core } from "./core.ts";
 
 /** The read APIs: mon's own queries, PromQL, and Prometheus remote read. They share one concurrency limit. */
 export interface Queries {
-  readonly deps: Required<QueryDeps> & ExportDeps;
+  readonly deps: Required<QueryDeps> & ExportDeps & Pick<Core["ingestion"], "descriptions">;
   readonly results: ResultCache;
   readonly usage: UsageNode;
   readonly activity: QueryActivityNode;

@@ -9,7 +9,7 @@ import { fragmentFromSamples, Kind, MemoryStore, type Sample } from "@mon/store"
 import { assert, beforeAll, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { type ChangeDeps, findChanges } from "../src/changes/change-call.ts";
-import { isCounter } from "../src/changes/counters.ts";
+import { isCounter } from "../src/metric-metadata/kinds.ts";
 
 const minuteMs = 60_000;
 const startMs = Date.UTC(2026, 0, 6, 3);

@@ -4,7 +4,6 @@ import { StoreSource } from "@mon/query";
 import { MemoryStore } from "@mon/store";
 import { hourlyRuleHostId, ruleHostPrefix } from "@mon/store/internal";
 import { expect, it } from "vitest";
-import type { QueryDeps } from "../src/services/query-deps.ts";
 import { createQueryService } from "../src/services/query-service.ts";
 
 it("fills pages with hosts, however many ids of rules lie between them", async () => {
@@ -20,7 +19,7 @@ it("fills pages with hosts, however many ids of rules lie between them", async (
     liveness: { lastHeartbeatMs: () => 0 },
     watch: { activityOf: async () => new Map() },
     clockProblem: () => undefined,
-  } as unknown as QueryDeps);
+  } as unknown as Parameters<typeof createQueryService>[0]);
   const client = createClient(
     QueryService,
     createRouterTransport((router) => void router.service(QueryService, service)),

@@ -6,7 +6,7 @@ import type { Logger } from "@mon/runtime";
 import { Kind } from "@mon/store";
 import { describe, expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { loadMetadata } from "../src/metric-metadata/metadata-file.ts";
+import { loadMetadata, metadataJson } from "../src/metric-metadata/metadata-file.ts";
 import type { MetadataCluster } from "../src/metric-metadata/metadata-peers.ts";
 import { MetadataTable } from "../src/metric-metadata/metadata-table.ts";
 import {
@@ -43,6 +43,18 @@ describe("the table of descriptions", () => {
     // Another broker may still have the old one.
     table.add(jobs, 0);
     expect(helpsOf(table)).toEqual(["New."]);
+  });
+
+  it("passes a delete on to other tables, and takes only later descriptions of that metric", () => {
+    const [table, other] = [new MetadataTable(), new MetadataTable()];
+    for (const one of [table, other]) one.add(jobs, 0);
+    table.delete(jobs.name, 10);
+    for (const entry of other.since(0)) table.merge(entry, entry.seenMs);
+    loadMetadata(metadataJson(table.since(0)), other, 10);
+    expect([helpsOf(table), helpsOf(other)]).toEqual([undefined, undefined]);
+    other.add(jobs, 11);
+    for (const entry of other.since(0)) table.merge(entry, entry.seenMs);
+    expect([helpsOf(table), helpsOf(other)]).toEqual([[jobs.help], [jobs.help]]);
   });
 
   it("bounds strings, the descriptions of a metric, and its size", () => {

@@ -16,10 +16,10 @@ import {
   timedOut,
 } from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
+import { type Descriptions, isCounter } from "../metric-metadata/kinds.ts";
 import { callError } from "../prometheus-api/long-call.ts";
 import { completeness } from "../services/completeness.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
-import { type Descriptions, isCounter } from "./counters.ts";
 
 /** The dependencies of {@link findChanges}. */
 export interface ChangeDeps

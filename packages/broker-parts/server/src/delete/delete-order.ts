@@ -2,6 +2,7 @@ import { ApiError, parseSelectors, SeriesSelection } from "@mon/query-node";
 import type { Deletion, Matcher, TimeRange } from "@mon/store";
 import { allTime, compileShortMatchers } from "@mon/store/internal";
 import type { DeleteDeps } from "./delete-deps.ts";
+import { withDescriptions } from "./described-metrics.ts";
 
 /** What a caller wants to delete, in the form that the audit log records. */
 export interface DeleteRequest extends Partial<TimeRange> {
@@ -88,7 +89,7 @@ export async function carryOut(
     // A regular expression that is too slow for some label must fail here, not in every store after the delete is committed.
     if (deletion.selectors.flat().some(({ type }) => type.endsWith("~")))
       for await (const _ of selection.list(deps.source.view(), { signal }));
-    return await deps.deleteSamples(deletion);
+    return await withDescriptions(deps, () => deps.deleteSamples(deletion));
   } finally {
     leave();
   }

@@ -16,7 +16,7 @@ const fileSchema = z.object({
 
 /** Adds the descriptions in the content of a file to a table. @throws when it is invalid */
 export function loadMetadata(json: unknown, table: MetadataTable, nowMs: number): void {
-  for (const entry of fileSchema.parse(json).metrics) table.add(entry, Math.min(entry.seenMs, nowMs));
+  for (const entry of fileSchema.parse(json).metrics) table.merge(entry, Math.min(entry.seenMs, nowMs));
 }
 
 /** Returns the content of the file. */

@@ -36,7 +36,7 @@ export class MetadataPeers {
         const request = { nodeId, cursor: this.#cursors.get(peerId) ?? "" };
         const { entries, cursor, hasMore } = await peer.pullMetadata(request, options);
         for (const { metadata, seenMs } of entries)
-          if (metadata !== undefined) this.#table.add(metadata, Number(seenMs));
+          if (metadata !== undefined) this.#table.merge(metadata, Number(seenMs));
         this.#cursors.set(peerId, cursor);
         if (!hasMore) return;
       }

@@ -25,6 +25,8 @@ export class MetadataTable {
   readonly #sizeMax: number;
   /** The descriptions of each metric, the most recently seen first. */
   readonly #byName = new Map<string, readonly MetadataEntry[]>();
+  /** An empty description marks the delete of its metric. It is saved and copied like any other, so that older ones do not return. */
+  readonly #deleteMarks = new Map<string, MetadataEntry>();
   /** All entries, ordered by version. */
   readonly #entries = new Set<MetadataEntry>();
   #size = 0;
@@ -48,6 +50,7 @@ export class MetadataTable {
   /** Adds or refreshes a description. Long strings are truncated, and a description without type, help or unit is ignored. */
   add(sent: SentMetadata, seenMs: number): void {
     const { name } = sent;
+    if (seenMs <= (this.#deleteMarks.get(name)?.seenMs ?? Number.NEGATIVE_INFINITY)) return;
     const type = metricTypes.find((known) => known === sent.type) ?? "unknown";
     const help = sent.help.slice(0, lengthsMax.help);
     const unit = sent.unit.slice(0, lengthsMax.unit);
@@ -65,10 +68,31 @@ export class MetadataTable {
     if (!kept.includes(entry)) return;
     for (const other of before) if (!kept.includes(other)) this.#remove(other);
     this.#byName.set(entry.name, kept);
-    this.#entries.add(entry);
-    this.#size += sizeOf(entry);
-    this.#version++;
-    if (this.#size > this.#sizeMax) this.#evict();
+    this.#insert(entry);
+  }
+
+  /** Removes the descriptions of a metric that were sent until a time. */
+  delete(name: string, atMs: number): void {
+    const known = this.#deleteMarks.get(name);
+    if (known !== undefined && known.seenMs >= atMs) return;
+    if (known !== undefined) this.#remove(known);
+    for (const entry of this.#byName.get(name) ?? []) if (entry.seenMs <= atMs) this.#remove(entry);
+    const mark = {
+      name,
+      type: "unknown",
+      help: "",
+      unit: "",
+      seenMs: atMs,
+      version: this.#version + 1,
+    } as const;
+    this.#deleteMarks.set(name, mark);
+    this.#insert(mark);
+  }
+
+  /** Adds an entry that {@link since} of another table has returned. */
+  merge(entry: SentMetadata, seenMs: number): void {
+    if (entry.type === "unknown" && entry.help + entry.unit === "") this.delete(entry.name, seenMs);
+    else this.add(entry, seenMs);
   }
 
   /** Removes the descriptions that were last sent before a time. */
@@ -81,6 +105,13 @@ export class MetadataTable {
     return version >= this.#version ? [] : [...this.#entries].filter((entry) => entry.version > version);
   }
 
+  #insert(entry: MetadataEntry): void {
+    this.#entries.add(entry);
+    this.#size += sizeOf(entry);
+    this.#version++;
+    if (this.#size > this.#sizeMax) this.#evict();
+  }
+
   /** Frees a tenth at once: finding the first element of a set is slow after many deletions. */
   #evict(): void {
     for (const entry of this.#entries) {
@@ -90,7 +121,8 @@ export class MetadataTable {
   }
 
   #remove(entry: MetadataEntry): void {
-    const others = this.#byName.get(entry.name)!.filter((other) => other !== entry);
+    if (this.#deleteMarks.get(entry.name) === entry) this.#deleteMarks.delete(entry.name);
+    const others = this.#byName.get(entry.name)?.filter((other) => other !== entry) ?? [];
     if (others.length === 0) this.#byName.delete(entry.name);
     else this.#byName.set(entry.name, others);
     this.#entries.delete(entry);

@@ -61,6 +61,16 @@ export class MetricDescriptions {
     return this.#table.byName;
   }
 
+  /** Like {@link read}, without asking the other members. What they have received arrives within seconds. */
+  get known(): ReadonlyMap<string, readonly MetricMetadata[]> {
+    return this.#table.byName;
+  }
+
+  /** Removes the descriptions of metrics from all members, until a sender sends them again. */
+  forget(names: Iterable<string>): void {
+    for (const name of names) this.#table.delete(name, this.#deps.now());
+  }
+
   /** Adds the service for other members to the peer port. */
   routes(router: ConnectRouter, gate: MemberGate): void {
     this.#peers?.routes(router, gate);

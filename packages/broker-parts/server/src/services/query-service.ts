@@ -15,6 +15,7 @@ import { type RunningQuery, runnerOf } from "@mon/query-node";
 import { ConcurrencyLimiter, matchersOf, stopping } from "@mon/rpc";
 import type { HostLatest, Matcher } from "@mon/store";
 import { hostsWithoutRuleIds, isHistogramPart, unlistedHostsRequest } from "@mon/store/internal";
+import { type Descriptions, describedKind } from "../metric-metadata/kinds.ts";
 import { completeness } from "./completeness.ts";
 import { beginQuery, callError, callOf, runQuery } from "./guarded-query.ts";
 import { latestAnswer } from "./latest-answer.ts";
@@ -44,7 +45,9 @@ const aggregations: Record<AggregationMessage, Aggregation | undefined> = {
 };
 
 /** `mon.v1.QueryService`. */
-export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QueryService> {
+export function createQueryService(
+  deps: QueryDeps & { readonly descriptions: { readonly known: Descriptions } },
+): ServiceImpl<typeof QueryService> {
   const { source, liveness, watch, watchHub } = deps;
   const watches = new ConcurrencyLimiter(watchesMax, "watches");
   return {
@@ -113,7 +116,12 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
         const view = source.view();
         const { metrics, truncated } = await listMetrics(view, selection(request), { signal });
         return {
-          metrics: metrics.map((metric) => ({ ...metric, labelNames: [...metric.labelNames] })),
+          metrics: metrics.map((metric) => ({
+            ...metric,
+            // Remote write sends the types apart from the samples.
+            kind: metric.kind || describedKind(metric.name, deps.descriptions.known),
+            labelNames: [...metric.labelNames],
+          })),
           truncated,
           ...completeness(deps, view.missing),
         };
