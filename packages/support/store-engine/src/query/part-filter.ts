@@ -1,6 +1,7 @@
 import { compileMatchers, Kind, type Label, type SeriesSelector } from "@mon/store";
 import type { Condition, SeriesSubset } from "@mon/store/internal";
 import { isInSubset } from "@mon/store/internal";
+import type { LabelIndex } from "../segments/label-index.ts";
 import { type SeriesPart, type Shape, targetLabels } from "../segments/series-parts.ts";
 
 export interface ShardedSelector extends SeriesSelector {
@@ -22,8 +23,6 @@ export class PartFilter {
   readonly hasTargetConditions: boolean;
   /** Whether neither {@link wantsHost} nor {@link wantsTarget} can fail. */
   readonly takesAllTargets: boolean;
-  /** Whether {@link wantsShape} cannot fail. */
-  readonly takesAllShapes: boolean;
   /** The work of all tests so far, as in `Condition.lastCost`. */
   cost = 0;
   readonly #onName: readonly CachedCondition[];
@@ -51,8 +50,19 @@ export class PartFilter {
     this.#onShape = this.onShape.map(cached);
     this.#onTarget = onLabels.filter(({ label }) => targetLabels.has(label)).map(cached);
     this.hasTargetConditions = this.#onTarget.length > 0 || instanceShard !== undefined;
-    this.takesAllShapes = onName.length + this.onShape.length === 0;
     this.takesAllTargets = !this.hasTargetConditions && hostIds === undefined && onHost.length === 0;
+  }
+
+  /** Whether {@link wantsShape} cannot fail in a segment. @param index - undefined if its labels are unknown */
+  takesAllShapesOf(index: LabelIndex | undefined): boolean {
+    return this.#onName.length === 0 && this.ignoresLabelsOf(index);
+  }
+
+  /** Whether the conditions only exclude labels that a segment lacks, as that on the parts of histograms mostly does. */
+  ignoresLabelsOf(index: LabelIndex | undefined): boolean {
+    return this.#onShape.every(
+      (one) => index?.spansOf(one.condition.label).length === 0 && this.#test(one, ""),
+    );
   }
 
   wantsName(name: string): boolean {

@@ -1,7 +1,7 @@
 import { StoreError, type TimeRange } from "@mon/store";
 import type { Span } from "../segments/format.ts";
 import { type SegmentHost, targetsOf } from "../segments/host-list.ts";
-import type { Directory, Group, TargetDirectory } from "../segments/segment-index.ts";
+import { Directory, type Group, type TargetDirectory } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import type { SeriesPart, Shape } from "../segments/series-parts.ts";
 import { deletedRanges } from "../segments/tombstone.ts";
@@ -131,7 +131,8 @@ export class SegmentSearch {
     groups: readonly number[],
   ): Promise<ShapeCandidates | undefined> {
     const values = this.#values;
-    if (labels === undefined || (this.#filter.onShape.length === 0 && values === undefined)) return undefined;
+    if (labels === undefined || (this.#filter.ignoresLabelsOf(labels) && values === undefined))
+      return undefined;
     const shapes = new ShapeCandidates(file, labels, groups, this.#pace);
     await shapes.narrow(this.#filter);
     if (values !== undefined) await values.narrow(shapes, undefined);
@@ -170,9 +171,9 @@ export class SegmentSearch {
     const { file } = segment;
     const hours = hoursOfAnyHost(segment.info, this.#range);
     const isHidden = segment.tombstones.length > 0 || segment.expiry !== undefined;
-    const takesAll = this.#filter.takesAllShapes && this.#values === undefined && !isHidden;
-    const skipsShapes =
-      this.#isForTargets && takesAll && "labels" in directory && directory.labels !== undefined;
+    const labels = directory instanceof Directory ? directory.labels : undefined;
+    const takesAll = this.#filter.takesAllShapesOf(labels) && this.#values === undefined && !isHidden;
+    const skipsShapes = this.#isForTargets && takesAll && labels !== undefined;
     for (let begin = 0, next = 0; begin < spans.length; begin = next) {
       next = endOfBatch(spans, begin);
       const some = spans.slice(begin, next);
