@@ -73,9 +73,12 @@ export interface SeriesSelector {
   readonly range?: TimeRange;
   /** Asks the store to spend further reads on omitting series outside the range, for a list that users see. A store may ignore it. */
   readonly checksRange?: boolean | undefined;
-  /** Lets {@link QueryShortcuts.targets} include targets without samples in the range, if that is faster. */
+  /**
+   * Lets {@link QueryShortcuts.targets} include targets without samples in the range, and {@link Inventory.metrics} estimate the numbers
+   * of series, if that is faster.
+   */
   readonly isApproximate?: boolean | undefined;
-  /** Lets {@link QueryShortcuts.targets} list only the targets of the series that {@link Inventory.latest} has. */
+  /** Lets {@link QueryShortcuts.targets} and {@link Inventory.metrics} consider only the series that {@link Inventory.latest} has. */
   readonly isForLatest?: boolean | undefined;
   /** Lets `series` omit the series whose samples the store has handed over to others. */
   readonly skipsEmpty?: boolean | undefined;

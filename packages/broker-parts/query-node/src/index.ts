@@ -4,8 +4,9 @@
 
 export { ApiError, type ApiErrorType } from "./api-error.ts";
 export type { ChangesResponse } from "./changes/change-response.ts";
+export type { Compared, CompareInput } from "./changes/compare-series.ts";
 export type { Periods } from "./changes/profile.ts";
-export { affordableSeries, sampledView, surveyOf } from "./changes/survey.ts";
+export { affordableSeries, outlineOf, sampledView, surveyOf } from "./changes/survey.ts";
 export type { ChartSummary } from "./charts/evaluate-chart.ts";
 export { withPercentiles } from "./charts/percentile-series.ts";
 export { PartNode } from "./parts/part-node.ts";

@@ -86,6 +86,18 @@ it("R23: names the series of all members, each once, host by host in order", asy
   expect(missing).toEqual([]);
 });
 
+it("R23: estimates the metrics without listing series, unless too few members respond", async () => {
+  const { catalogue, peers, missing, complain } = await members(spread, abc);
+  const listings = [...peers.values()].map((peer) => vi.spyOn(peer, "series"));
+  const estimate = async (): Promise<string[]> =>
+    (await catalogue.metrics({ isApproximate: true }, complain)).map(({ name }) => name);
+  peers.delete("c");
+  expect([await estimate(), missing]).toEqual([["down", "up"], []]);
+  for (const listing of listings) expect(listing).not.toHaveBeenCalled();
+  peers.delete("b");
+  expect([await estimate(), missing.length]).toEqual([["up"], 2]);
+});
+
 it("R23: names the targets of all members once, unless a member can only list series", async () => {
   const { catalogue, complain, peers } = await members(spread, abc);
   const target = (hostId: string, port: number) => ({

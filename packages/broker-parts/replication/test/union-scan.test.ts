@@ -1,7 +1,7 @@
 import assert from "node:assert";
 import { blockMs, fragmentFromSamples, type HostRuns, MemoryStore } from "@mon/store";
 import { type Reduction, samplesIn } from "@mon/store/internal";
-import { expect, it, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { createRandom } from "../../../../tools/bench/random.ts";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
@@ -10,6 +10,7 @@ import type { ReadPeer } from "../src/peer.ts";
 import { UnionReader, type UnionReaderOptions } from "../src/read/union-reader.ts";
 import { ReplicaServer } from "../src/replica-server.ts";
 import { RingView } from "../src/ring-view.ts";
+import type { CopyDivision } from "../src/shares/copy-shares.ts";
 import { atMs, Bench, report, ringsOf, silence } from "./support.ts";
 
 const selector = { range: { startMs: atMs, endMs: atMs + 3 * blockMs } };
@@ -64,10 +65,11 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
       options: UnionReaderOptions = {},
       reduction?: Reduction,
       range = selector.range,
+      division?: CopyDivision,
     ): Promise<{ hosts: HostRuns[]; missing: string[] }> {
       const missing: string[] = [];
       const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
-      const hosts = new UnionReader({ book, peers, clock }, options).scan(
+      const hosts = new UnionReader({ book, peers, clock, divide: async () => division }, options).scan(
         { range, reduction },
         complain,
         async () => {},
@@ -106,6 +108,64 @@ it("R23: a scan asks each member once, and gives what one store with all reports
   const scanned = await scan();
   expect(calls).toEqual(["scan", "scan", "scan"]);
   expect(scanned, `SEED=${seed}`).toEqual({ hosts: await byHost(), missing: [] });
+});
+
+describe("a divided scan", () => {
+  const [ofA, ofB, differing] = [hostIds.slice(0, 5), hostIds.slice(5, 25), hostIds.slice(25)];
+  const division: CopyDivision = {
+    epoch: 1,
+    byMember: new Map([
+      ["a", ofA],
+      ["b", ofB],
+    ]),
+    differing,
+    isCurrent: async () => true,
+  };
+
+  it("R23: reads a complete copy from one member, and the other hosts from all", async () => {
+    const { scan, byHost, members, instead } = await cluster();
+    const asked: unknown[] = [];
+    for (const { nodeId, server, store } of members) {
+      for (const other of members)
+        for (const partition of await collect(other.store.partitions()))
+          if (division.byMember.get(nodeId)?.includes(partition.hostId))
+            await store.write(await collect(other.store.exportPartition(partition)));
+      instead.set(nodeId, {
+        scan(request) {
+          asked.push(request.selector.hostIds);
+          return server.scan(request);
+        },
+      });
+    }
+    expect(await scan({}, undefined, undefined, division)).toEqual({ hosts: await byHost(), missing: [] });
+    expect(asked).toEqual([[...ofA, ...differing], [...ofB, ...differing], differing]);
+  });
+
+  it.each([
+    ["a store was reopened", { isCurrent: async () => false }],
+    ["the epoch has changed", { epoch: 0 }],
+  ])("R23: reads all copies if %s since the comparison", async (_, change) => {
+    const { scan, byHost } = await cluster();
+    const { hosts } = await scan({}, undefined, undefined, { ...division, ...change });
+    expect(hosts).toEqual(await byHost());
+  });
+
+  it.each<[string, ReadPeer["scan"] & {}]>([
+    ["falls silent", () => ({ [Symbol.asyncIterator]: () => ({ next: silence }) })],
+    [
+      "finds damage",
+      async function* () {
+        yield { status: "ok", epoch: 1, value: { hosts: [], missing: ["table 7 is torn"] } };
+      },
+    ],
+  ])("R23: reads the remaining hosts from the others if a member %s", async (_, rest) => {
+    const { scan, members, instead } = await cluster();
+    instead.set("b", slowScan(members[1]!.server, 3, rest));
+    const { hosts, missing } = await scan({}, undefined, undefined, division);
+    expect(missing).toEqual([]);
+    expect(hosts.map(({ hostId }) => hostId)).toEqual(hostIds);
+    expect(hosts.slice(8).map(({ runs }) => runs[0]!.values.length)).toEqual(hostIds.slice(8).map(() => 12));
+  });
 });
 
 it("R23: a member that falls silent during a scan does no harm; with a loss at another, both are named (P5)", async () => {

@@ -31,6 +31,7 @@ export { MessageProgress } from "./message-progress.ts";
 export { withHeaderLimits } from "./metadata-limit.ts";
 export { type NodeRequest, type NodeResponse, pathOf } from "./node-request.ts";
 export { durabilityMessage, outcomeMessage, reasonMessage } from "./outcome-message.ts";
+export { HostPacker, type PackedHost, type PackedHosts, unpackHosts } from "./packed-hosts.ts";
 export {
   callPeers,
   describePeerFailure,

@@ -134,12 +134,26 @@ describe("FindChanges", { timeout: 60_000 }, () => {
     expect(await ask({}, { samplesMax: 10_000 })).toEqual(response);
   });
 
-  it("lists all series only once, and then only those of the hosts that share an instance", async () => {
+  it("does not list the series if all of them fit", async () => {
+    const view: QueryView = { ...source.view(), series: () => expect.unreachable() };
+    expect(await ask({}, { source: { view: () => view } })).toEqual(await ask());
+  });
+
+  it("finds the kind of a metric whose series have ended long ago", async () => {
+    const view: QueryView = {
+      ...source.view(),
+      metrics: async (selector) => (await store.metrics(selector)).filter(({ name }) => name !== "reads"),
+    };
+    expect(await ask({}, { source: { view: () => view } })).toEqual(await ask());
+  });
+
+  it("lists all series only once in a survey, and then only those of the hosts that share an instance", async () => {
     const numbers = new Float64Array(1_000_001);
     const series = { name: "filler", labels: [], kind: Kind.gauge };
     const listed: unknown[] = [];
     const view: QueryView = {
       ...source.view(),
+      metrics: async () => [{ name: "filler", kind: Kind.gauge, series: 2_000_000, labelNames: [] }],
       series(selector) {
         listed.push(selector.hostIds ?? "all");
         return store.series(selector);

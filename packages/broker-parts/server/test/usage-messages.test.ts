@@ -3,7 +3,7 @@ import { ListUsageResponseSchema } from "@mon/proto/internal";
 import { Kind } from "@mon/store";
 import type { HostUsage } from "@mon/store/internal";
 import { expect, it } from "vitest";
-import { hostsOfMessage, usageMessages } from "../src/usage/usage-messages.ts";
+import { hostsOfMessage, packedUsageMessages, usageMessages } from "../src/usage/usage-messages.ts";
 
 function hostOf(hostId: string, count: number, missing: string[] = []): HostUsage {
   const series = Array.from({ length: count }, (_, i) => ({
@@ -17,16 +17,16 @@ function hostOf(hostId: string, count: number, missing: string[] = []): HostUsag
 }
 
 it.each([
-  ["small hosts share a message", true, 2],
-  ["an earlier release gets one host in each", false, 5],
-])("the usage of a store arrives whole: %s", async (_, joinsHosts, messageCount) => {
+  ["small hosts share a message", packedUsageMessages, 3],
+  ["an earlier release gets one host in each", usageMessages, 5],
+])("the usage of a store arrives whole: %s", async (_, messagesOf, messageCount) => {
   const hosts = [hostOf("", 0, ["damage"]), hostOf("a", 2), hostOf("b", 2_500), hostOf("c", 3)];
   async function* all(): AsyncGenerator<HostUsage> {
     yield* hosts;
   }
   const parts: HostUsage[] = [];
   let messages = 0;
-  for await (const message of usageMessages(all(), joinsHosts)) {
+  for await (const message of messagesOf(all())) {
     parts.push(...hostsOfMessage(create(ListUsageResponseSchema, message)));
     messages++;
   }

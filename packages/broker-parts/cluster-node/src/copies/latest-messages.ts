@@ -4,9 +4,9 @@ import { ConnectError } from "@connectrpc/connect";
 import { nextQueryTurn } from "@mon/base/node";
 import type { GetLatestResponse, GetLatestResponseSchema, ReplicaColumn } from "@mon/proto/internal";
 import type { PeerReply } from "@mon/replication";
+import { HostPacker, type PackedHost, unpackHosts } from "@mon/rpc";
 import type { HostLatest, Series, SeriesRun } from "@mon/store";
 import { type LatestControl, type LatestSample, Slabs } from "@mon/store/internal";
-import { HostPacker, type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import { bytesOf, replyOf, seriesMessage, statusMessage } from "./replica-messages.ts";
 
 type Reply = PeerReply<readonly HostLatest[]>;

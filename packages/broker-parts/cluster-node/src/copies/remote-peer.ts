@@ -26,14 +26,13 @@ import type {
   Receipt,
   WriteRequest,
 } from "@mon/replication";
-import { matcherMessages } from "@mon/rpc";
+import { matcherMessages, type PackedHost, unpackHosts } from "@mon/rpc";
 import type { HostLatest, HostSeries, MetricEntry, SeriesSelector, TimeRange, WriteFate } from "@mon/store";
 import { HeldMemory } from "@mon/store/internal";
 import { refusalOf } from "../peers/flush-stream.ts";
 import { sizeOf } from "../peers/fragment-messages.ts";
 import type { PeerConnection } from "../peers/peer-clients.ts";
 import { latestReplyOf } from "./latest-messages.ts";
-import { type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import {
   decodeIds,
   encodeIds,
@@ -191,7 +190,7 @@ export class RemotePeer implements Peer, CataloguePeer {
   }: Pick<PeerSeriesRequest, "epoch" | "selector">): Promise<PeerReply<readonly MetricEntry[]>> {
     const { signal } = selector;
     const { status, metrics } = await this.#client.listReplicaMetrics(
-      this.#selectorMessage(epoch, selector),
+      { ...this.#selectorMessage(epoch, selector), isForLatest: selector.isForLatest ?? false },
       {
         timeoutMs: listTimeoutMs,
         ...(signal !== undefined && { signal }),

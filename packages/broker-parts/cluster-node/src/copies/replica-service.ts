@@ -12,7 +12,7 @@ import type {
   WriteReplicasResponseSchema,
 } from "@mon/proto/internal";
 import type { CatalogueServer, CopyShares, PartsRequest, Receipt, ReplicaServer } from "@mon/replication";
-import { matchersOf } from "@mon/rpc";
+import { HostPacker, matchersOf } from "@mon/rpc";
 import type { Fragment, SeriesSelector } from "@mon/store";
 import type { CompleteStore, DictionaryStore, OpenAccount, Piece } from "@mon/store/internal";
 import { conflictCheckOf, fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
@@ -21,7 +21,6 @@ import { callerIdOf, createWatchService, type WatchedDeps } from "../watches/pee
 import { changesSince } from "./change-mirror.ts";
 import { answerHostRead } from "./host-reads.ts";
 import { latestMessages } from "./latest-messages.ts";
-import { HostPacker } from "./packed-hosts.ts";
 import {
   decodeIds,
   encodeIds,
@@ -153,7 +152,8 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
 
     async listReplicaMetrics(request, context) {
       const epoch = epochOf(request.caller, gate, context);
-      const reply = await catalogue.metrics({ epoch, selector: selectorOf(request, context.signal) });
+      const selector = { ...selectorOf(request, context.signal), isForLatest: request.isForLatest };
+      const reply = await catalogue.metrics({ epoch, selector });
       const metrics = reply.status === "ok" ? reply.value : [];
       return {
         status: statusMessage(reply),

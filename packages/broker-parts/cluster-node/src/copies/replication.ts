@@ -33,7 +33,7 @@ import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring } from "@mon/runtime";
 import type { SeriesSelector } from "@mon/store";
 import { blockMs, type Deletion, type Fragment, StoreError, type WriteFate } from "@mon/store";
-import type { CompleteStore, HostDivision, HostShare } from "@mon/store/internal";
+import type { CompleteStore, HostShare } from "@mon/store/internal";
 import {
   copyColumns,
   hasDictionaries,
@@ -344,7 +344,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return this.#rings.view.deletedEpoch;
   }
 
-  async #divide(selector: SeriesSelector): Promise<HostDivision | undefined> {
+  async #divide(selector: SeriesSelector): ReturnType<CopyShares["divide"]> {
     const isWorth = this.#rings.isCurrent && (await isWorthDividing(selector, this.#deps.store));
     return isWorth ? await this.#shares.divide(selector) : undefined;
   }
@@ -362,6 +362,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           book: view,
           clock: steadyClock,
           lostData: this.#lostData,
+          divide: (selector) => this.#divide(selector),
           timedOut: this.#timedOut,
           peers: (id) => (id === cluster.nodeId ? this.#server : remote(id)),
         },

@@ -11,9 +11,8 @@ import type {
   ScanReplicasResponseSchema,
 } from "@mon/proto/internal";
 import type { PeerReply, PeerRuns, PeerScanRequest } from "@mon/replication";
-import { matcherMessages, matchersOf } from "@mon/rpc";
+import { HostPacker, matcherMessages, matchersOf, type PackedHost, unpackHosts } from "@mon/rpc";
 import { HeldMemory, type Reduction, reductionKinds, Slabs, usefulReduction } from "@mon/store/internal";
-import { HostPacker, type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import { replyOf, statusMessage } from "./replica-messages.ts";
 
 type Batch = PeerReply<PeerRuns>;

@@ -43,6 +43,31 @@ const plannedShare = 0.8;
 /** The maximum number of series to examine. A PromQL selector has the same limit. */
 const seriesMax = 1_000_000;
 
+/** What the stores know of the live series without listing them. */
+export type Outline = Pick<Survey, "seriesCount" | "kinds">;
+
+/** Estimates the selection from the lists of metrics. @returns undefined if it has too many series to examine them all */
+export async function outlineOf(
+  view: QueryView,
+  { branches }: SeriesSelection,
+  signal: AbortSignal,
+): Promise<Outline | undefined> {
+  const kinds = new Map<string, Kind>();
+  let seriesCount = 0;
+  for (const { matchers } of branches) {
+    for (const { name, kind, series } of await view.metrics({
+      matchers,
+      isApproximate: true,
+      isForLatest: true,
+      signal,
+    })) {
+      if (!kinds.get(name)) kinds.set(name, kind);
+      seriesCount += series;
+    }
+  }
+  return seriesCount > seriesMax ? undefined : { seriesCount, kinds };
+}
+
 /** Lists the selected float series from the index. O(series). */
 export async function surveyOf(view: QueryView, selection: SeriesSelection, scope: Scope): Promise<Survey> {
   const instances = new Map<string, number>();

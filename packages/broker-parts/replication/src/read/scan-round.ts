@@ -1,4 +1,5 @@
 import type { HostRuns, SampleSelector } from "@mon/store";
+import { type HostDivision, hostsToList } from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";
 import { mayBeIncomplete } from "../completeness.ts";
 import { ReplicationError } from "../errors.ts";
@@ -14,6 +15,8 @@ export interface RoundOptions extends Pick<PeerScanRequest, "hostSamplesMax"> {
   readonly readerId: string | undefined;
   /** Lets members send a checksum for blocks whose samples another member sends. If undefined, all send all their samples. */
   readonly digests: Omit<DigestRequest, "nodeId"> | undefined;
+  /** Limits the hosts of each member. */
+  readonly division?: HostDivision | undefined;
 }
 
 /** One call to each member, under one epoch. It buffers one batch for each. */
@@ -32,7 +35,7 @@ export class ScanRound implements Disposable {
   constructor(
     deps: UnionReaderDeps,
     { reduction: _reduction, omits: _omits, ...selector }: SampleSelector,
-    { timeoutMs, readerId, digests, hostSamplesMax }: RoundOptions,
+    { timeoutMs, readerId, digests, hostSamplesMax, division }: RoundOptions,
     failures: Map<string, string>,
   ) {
     const { epoch, topology } = deps.book;
@@ -45,12 +48,14 @@ export class ScanRound implements Disposable {
     this.#signal?.addEventListener("abort", this.#abort);
     this.#members = this.#holders.nodeIds
       .filter((nodeId) => !failures.has(nodeId))
-      .map((nodeId) => {
+      .flatMap((nodeId) => {
+        const hostIds = division && hostsToList(division, nodeId);
+        if (hostIds?.length === 0) return [];
         // The query's own signal gives the local scan the query's priority. Closing its iterator ends that scan.
         const signal = (nodeId === readerId && selector.signal) || this.#ended.signal;
         const request = {
           epoch,
-          selector: { ...selector, signal },
+          selector: { ...selector, signal, ...(hostIds && { hostIds }) },
           digests: digests && { ...digests, nodeId },
           hostSamplesMax,
         };
@@ -60,6 +65,11 @@ export class ScanRound implements Disposable {
 
   get needsBatch(): boolean {
     return this.#members.some(({ needsBatch }) => needsBatch);
+  }
+
+  /** Whether no member has failed, or has named data that it lacks. */
+  get isFlawless(): boolean {
+    return this.#failures.size === 0 && this.#members.every(({ missing }) => missing.size === 0);
   }
 
   /** Waits for the next batch of each member whose last one is used up. */
@@ -83,9 +93,10 @@ export class ScanRound implements Disposable {
     let least: string | undefined;
     for (const { head } of this.#members)
       if (head !== undefined && (least === undefined || head.hostId < least)) least = head.hostId;
-    return least === undefined
-      ? []
-      : this.#members.filter(({ head }) => head?.hostId === least).map((member) => member.take());
+    const copies: MemberHost[] = [];
+    if (least !== undefined)
+      for (const member of this.#members) if (member.head?.hostId === least) copies.push(member.take());
+    return copies;
   }
 
   /** Returns why the result so far may be incomplete. A member that has lost data counts as absent, although its data was merged. */

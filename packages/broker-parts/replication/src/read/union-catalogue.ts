@@ -15,6 +15,7 @@ import {
   type HostsRequest,
   hostsToList,
   isKeyBefore,
+  isSameSeries,
   type LatestControl,
   type LatestSample,
   type LossExtent,
@@ -112,6 +113,8 @@ export class UnionCatalogue {
 
   /** Lists the metrics by name, and counts each series once. A member counts those of its complete copies from its own index. */
   async metrics(selector: SeriesSelector, complain: Complain): Promise<readonly MetricEntry[]> {
+    const estimated = selector.isApproximate ? await this.#estimatedMetrics(selector) : undefined;
+    if (estimated !== undefined) return estimated;
     const division = await this.#deps.divide?.(selector);
     const counted = division && (await this.#metricsOf(division, selector));
     const rest = counted === undefined ? selector : { ...selector, hostIds: division!.differing };
@@ -120,6 +123,27 @@ export class UnionCatalogue {
       for await (const { series } of this.#list({ selector: rest }, complain))
         for (const one of series) tally.add(one, 1);
     return sumOfMetrics([...(counted ?? []), ...tally.entries()]);
+  }
+
+  /**
+   * Joins the members' own lists, which need no series to be sent. The names are exact, and the counts assume that no copy is missing.
+   *
+   * @returns undefined if too few members have responded
+   */
+  async #estimatedMetrics(selector: SeriesSelector): Promise<MetricEntry[] | undefined> {
+    const { range = allTime, hostIds, signal } = selector;
+    const { values, absent, holders } = await this.#ask(
+      (peer, epoch) => peer.metrics({ epoch, selector }),
+      signal,
+    );
+    signal?.throwIfAborted();
+    const lost = this.#damaged(values, { range, hostIds });
+    if (mayBeIncomplete(holders, [...absent.keys(), ...lost.keys()])) return undefined;
+    const copies = (this.#deps.book.topology.inForce.copies * values.length) / holders.nodeIds.length;
+    return sumOfMetrics(values.flatMap(({ value }) => value)).map((metric) => ({
+      ...metric,
+      series: Math.ceil(metric.series / copies),
+    }));
   }
 
   /** @returns undefined if a member has failed, or is of a release that cannot count */
@@ -197,8 +221,11 @@ export class UnionCatalogue {
         }
         const hostId = leastHost(streams);
         if (hostId === undefined) break;
-        const there = streams.filter((stream) => stream.head?.hostId === hostId);
-        yield unionOf(there.map((stream) => stream.take()));
+        let host: HostSeries | undefined;
+        for (const stream of streams)
+          if (stream.head?.hostId === hostId)
+            host = host === undefined ? stream.take() : unionOf(host, stream.take());
+        yield host!;
       }
     } finally {
       for (const stream of streams) stream.end();
@@ -412,13 +439,16 @@ function leastHost(streams: readonly Stream[]): string | undefined {
 }
 
 /** Merges the members' series lists of one host, without duplicates. Lists of targets and of values are not in order of key. */
-function unionOf(hosts: readonly HostSeries[]): HostSeries {
+function unionOf(a: HostSeries, b: HostSeries): HostSeries {
+  const isLikeB = (one: Series, i: number): boolean =>
+    one.kind === b.series[i]!.kind && isSameSeries(one, b.series[i]!);
+  if (a.series.length === b.series.length && a.series.every(isLikeB)) return a;
   const sorted = ({ series }: HostSeries): Series[] =>
     series.toSorted((a, b) => (isKeyBefore(a, b) ? -1 : 1));
-  return hosts.reduce((a, b) => ({
+  return {
     hostId: a.hostId,
     series: unionByKey(sorted(a), sorted(b), (one, other) => (other.kind < one.kind ? other : one)),
-  }));
+  };
 }
 
 /** Picks the newest value of each series. Ties are broken as in the fold of samples (R4). */

@@ -1,5 +1,6 @@
 import { blockMs, type HostRuns, type SampleSelector } from "@mon/store";
 import { HeldMemory, isInSubset } from "@mon/store/internal";
+import type { CopyDivision } from "../shares/copy-shares.ts";
 import { firstMismatch } from "./block-digests.ts";
 import { CopyJoiner } from "./copy-joiner.ts";
 import { ReaderMemory } from "./reader-memory.ts";
@@ -95,30 +96,55 @@ export class UnionReader {
       if (unreported.length > 0) complain(unreported);
     };
     const memory = selector.memory && new ReaderMemory(selector.memory);
-    yield* this.#merge(
-      { ...selector, range: { startMs, endMs }, ...(memory && { memory }) },
-      { complain: complainOnce, breathe, memory, failures: new Map() },
-    );
+    const kept = { ...selector, range: { startMs, endMs }, ...(memory && { memory }) };
+    const context = { complain: complainOnce, breathe, memory, failures: new Map() };
+    yield* this.#merge(kept, context, await this.#divide(kept));
+  }
+
+  /** Checksums do not cover flags, and members reduce only the blocks that have a digest. */
+  async #divide(selector: SampleSelector): Promise<CopyDivision | undefined> {
+    if (selector.withFlags || selector.reduction !== undefined) return undefined;
+    const division = await this.#deps.divide?.(selector);
+    const complete = [...(division?.byMember.values() ?? [])].reduce((sum, { length }) => sum + length, 0);
+    return division !== undefined && complete > division.differing.length ? division : undefined;
   }
 
   /**
    * Merges the members' streams by host id. At first, only one owner sends the samples of a block, and the others send a digest. If
    * the digests differ or the ring changes, a new round begins and skips the hosts that were already yielded. After a digest mismatch,
    * the next owner replaces a member that has failed. If none has, all members send their samples from that block on, unreduced.
+   *
+   * @param division - a first round reads each host from the member that it names, until anything goes wrong
    */
-  async *#merge(selector: SampleSelector, context: ScanContext): AsyncGenerator<HostRuns> {
+  async *#merge(
+    selector: SampleSelector,
+    context: ScanContext,
+    division?: CopyDivision,
+  ): AsyncGenerator<HostRuns> {
     const { complain, failures } = context;
     const joiner = new CopyJoiner(context.breathe);
+    using held = new HeldMemory(context.memory);
     let options = this.#firstRound(selector);
+    if (division !== undefined) options = { ...options, digests: undefined, division };
     let roundsLeft = this.#options.roundsMax;
     let mismatches = 0;
     let lastHostId = "";
     for (;;) {
       using round = new ScanRound(this.#deps, selector, options, failures);
-      for (;;) {
+      for (let isFirst = true; ; isFirst = false) {
+        const hasNews = isFirst || round.needsBatch;
         while (round.needsBatch) await round.fill();
+        // Once a member has sent a batch, its store cannot be reopened without ending its scan.
+        const isOutdated = isFirst && options.division !== undefined && !(await division!.isCurrent());
         selector.signal?.throwIfAborted();
         context.memory?.throwIfRefused();
+        if (options.division !== undefined) {
+          if (isOutdated || !round.isFlawless || this.#deps.book.epoch !== options.division.epoch) {
+            options = this.#firstRound(selector);
+            if (this.#deps.book.epoch > round.epoch) failures.clear();
+            break;
+          }
+        }
         if (this.#deps.book.epoch > round.epoch && roundsLeft > 1) {
           roundsLeft--;
           failures.clear();
@@ -126,7 +152,7 @@ export class UnionReader {
         }
         const copies = round.takeHost();
         // A later round may reach all members, but does not repeat the hosts that were yielded without them.
-        complain(round.losses());
+        if (hasNews) complain(round.losses());
         if (copies.length === 0) return;
         const { hostId } = copies[0]!;
         if (hostId <= lastHostId) continue;
@@ -152,15 +178,15 @@ export class UnionReader {
           yield* this.#readShards({ ...selector, hostIds: [hostId] }, shards, context);
           continue;
         }
-        const members = copies.flatMap(({ runs }) => (runs.length === 0 ? [] : [runs]));
-        using held = new HeldMemory(context.memory);
-        held.hold(joinedRunBytes * Math.max(0, ...members.map(({ length }) => length)));
+        const members = copies.map(({ runs }) => runs).filter(({ length }) => length > 0);
+        held.hold(joinedRunBytes * members.reduce((most, { length }) => Math.max(most, length), 0));
         let isCurrent = true;
         const release = (): void => {
           if (isCurrent) joiner.reuseMemory();
         };
         yield { hostId, runs: await joiner.join(members), missing: [], targets, release };
         isCurrent = false;
+        held.release();
       }
     }
   }

@@ -41,6 +41,12 @@ export interface CopySharesDeps {
   readonly nextQueryTurn: (signal: AbortSignal) => Promise<void>;
 }
 
+/** A division for reading samples. */
+export interface CopyDivision extends HostDivision {
+  /** Asks the members whether their stores have stayed open since the copies were compared, and so have lost nothing. */
+  isCurrent(): Promise<boolean>;
+}
+
 /** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
 const instantMsMax = 8.64e15;
 
@@ -65,7 +71,7 @@ export class CopyShares implements SurveyPeer {
   }
 
   /**
-   * Names one member for each selected host of which that member has a complete copy, so that a list need not read all copies.
+   * Names one member for each selected host of which that member has a complete copy, so that a list or a scan need not read all copies.
    *
    * @returns undefined if all copies have to be read
    */
@@ -73,16 +79,30 @@ export class CopyShares implements SurveyPeer {
     matchers = [],
     range = allTime,
     signal = new AbortController().signal,
-  }: SeriesSelector): Promise<HostDivision | undefined> {
+  }: SeriesSelector): Promise<CopyDivision | undefined> {
     const { epoch } = this.#deps.book;
     const shares = await this.#plan([{ matchers, range }], signal, true);
     if (shares === undefined) return undefined;
     const isComplete = ({ copy }: HostShare): boolean => copy!.differing === undefined;
+    const complete = shares.filter(isComplete);
+    const request = { epoch, selections: [], boundsMs: [0, 1], signal };
+    const hasSameStore = ({ nodeId, copy }: HostShare): Promise<boolean> =>
+      this.#surveyOf(nodeId, request).then(
+        (survey) => survey?.storeMark === copy!.storeMark,
+        () => false,
+      );
     return {
       epoch,
-      byMember: new Map(shares.filter(isComplete).map(({ nodeId, hostIds }) => [nodeId, hostIds])),
+      byMember: new Map(complete.map(({ nodeId, hostIds }) => [nodeId, hostIds])),
       differing: shares.flatMap((share) => (isComplete(share) ? [] : share.hostIds)),
+      isCurrent: async () => (await Promise.all(complete.map(hasSameStore))).every(Boolean),
     };
+  }
+
+  async #surveyOf(id: string, request: SurveyRequest): Promise<Survey | undefined> {
+    const { nodeId, book, clock, peers, timedOut } = this.#deps;
+    const call = (): ReturnType<SurveyPeer["survey"]> => (id === nodeId ? this : peers(id)).survey(request);
+    return valueIn(await callWithin(clock, this.#timeoutMs, call, () => timedOut?.(id)), book);
   }
 
   async #plan(
@@ -90,7 +110,7 @@ export class CopyShares implements SurveyPeer {
     signal: AbortSignal,
     separatesLinked: boolean,
   ): Promise<HostShare[] | undefined> {
-    const { nodeId, book, clock, peers, keptFromMs, nextQueryTurn, timedOut } = this.#deps;
+    const { nodeId, book, keptFromMs, nextQueryTurn } = this.#deps;
     const { epoch, topology } = book;
     const firstMs = Math.ceil(Math.max(keptFromMs(), -instantMsMax));
     const selections = wanted
@@ -110,9 +130,7 @@ export class CopyShares implements SurveyPeer {
     const surveys = new Map<string, Survey>();
     const replies = await Promise.allSettled(
       nodeIds.map(async (id) => {
-        const call = (): ReturnType<SurveyPeer["survey"]> =>
-          (id === nodeId ? this : peers(id)).survey(request);
-        const survey = valueIn(await callWithin(clock, this.#timeoutMs, call, () => timedOut?.(id)), book);
+        const survey = await this.#surveyOf(id, request);
         if (survey !== undefined) surveys.set(id, survey);
       }),
     );

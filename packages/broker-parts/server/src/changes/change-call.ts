@@ -5,17 +5,22 @@ import {
   type Attempt,
   affordableSeries,
   type ChangesResponse,
+  type Compared,
+  type CompareInput,
   evaluateTask,
+  outlineOf,
   type Periods,
   parseSelectors,
   runnerOf,
   SeriesSelection,
+  type StoredSeries,
   sampledView,
   storedSeriesOf,
   surveyOf,
   timedOut,
 } from "@mon/query-node";
 import type { Caller } from "@mon/rpc";
+import type { Kind } from "@mon/store";
 import { type Descriptions, isCounter } from "../metric-metadata/kinds.ts";
 import { callError } from "../prometheus-api/long-call.ts";
 import { completeness } from "../services/completeness.ts";
@@ -77,42 +82,16 @@ async function compare(
   limits: { readonly groups: number; readonly series: number },
   attempt: Attempt,
 ): Promise<ChangesResponse> {
-  const { signal } = attempt;
   const { samplesMax } = deps;
-  const { baselineStartMs, startMs, endMs } = periods;
+  const { startMs, endMs } = periods;
   const selectors = parseSelectors(selector.trim() === "" ? [] : [selector]);
-  const view = deps.source.view();
-  const scope = { range: { startMs: baselineStartMs, endMs }, signal };
-  const survey = await surveyOf(view, new SeriesSelection(selectors), scope);
-  const descriptions = await deps.descriptions.read(signal);
-  const affordable = await affordableSeries(view, survey, samplesMax, scope);
-  let sampled = affordable < survey.seriesCount;
-
-  const counters = new Set<string>();
-  for (const [name, kind] of survey.kinds) if (isCounter(name, kind, descriptions)) counters.add(name);
-  const input = {
-    matchers: selectors[0] ?? [],
-    periods,
-    mayShorten: baselineMs === 0n,
-    limits,
-    counters,
-    samplesMax,
-  };
-  const stored = storedSeriesOf(sampled ? sampledView(view, survey, affordable) : view);
-  const source = { select: (read: SelectRequest) => stored.source.select(read, survey.shared) };
-  const { value, missing } = await evaluateTask(
-    runnerOf(deps),
-    attempt,
-    { name: "changes", input },
-    { ...stored, source },
-  );
+  const input = { matchers: selectors[0] ?? [], periods, mayShorten: baselineMs === 0n, limits, samplesMax };
+  const { value, missing, sampledFrom } = await examine(deps, new SeriesSelection(selectors), input, attempt);
 
   const { examined, withBaseline } = value.counts;
   const reasons = missing.slice(0, reasonsMax);
-  if (value.isCutShort) {
-    sampled = true;
+  if (value.isCutShort)
     reasons.push(`some hosts were not examined, because query.samplesMax (${samplesMax}) was reached`);
-  }
   if (examined > 0 && withBaseline === 0)
     reasons.push("no series has samples in the period before the window");
   if (value.periods.startMs > startMs)
@@ -124,10 +103,52 @@ async function compare(
     startMs: BigInt(value.periods.startMs),
     endMs: BigInt(endMs),
     // The index may name series that have no samples in the range.
-    seriesTotal: sampled ? Math.max(survey.seriesCount, examined) : examined,
-    sampled,
+    seriesTotal: Math.max(sampledFrom ?? 0, examined),
+    sampled: sampledFrom !== undefined,
     missing: completeness(deps, reasons).missing,
   });
+}
+
+interface Examined {
+  readonly value: Compared;
+  readonly missing: readonly string[];
+  /** The number of selected series, if only some of them were examined. */
+  readonly sampledFrom?: number | undefined;
+}
+
+/** Listing all series costs nearly as much as comparing them, so they are surveyed only if they do not fit or have ended long ago. */
+async function examine(
+  deps: ChangeDeps,
+  selection: SeriesSelection,
+  input: Omit<CompareInput, "counters">,
+  attempt: Attempt,
+): Promise<Examined> {
+  const { signal } = attempt;
+  const descriptions = await deps.descriptions.read(signal);
+  const evaluate = (
+    stored: StoredSeries,
+    kinds: ReadonlyMap<string, Kind>,
+    expectedSeries?: number,
+  ): Promise<Examined> => {
+    const counters = new Map(
+      Array.from(kinds, ([name, kind]) => [name, isCounter(name, kind, descriptions)]),
+    );
+    const task = { name: "changes", input: { ...input, counters, expectedSeries } } as const;
+    return evaluateTask(runnerOf(deps), attempt, task, stored);
+  };
+  const view = deps.source.view();
+  const outline = await outlineOf(view, selection, signal);
+  const whole = outline && (await evaluate(storedSeriesOf(view), outline.kinds, outline.seriesCount));
+  if (whole?.value.isCutShort === false) return whole;
+
+  const scope = { range: { startMs: input.periods.baselineStartMs, endMs: input.periods.endMs }, signal };
+  const survey = await surveyOf(view, selection, scope);
+  const affordable = await affordableSeries(view, survey, input.samplesMax, scope);
+  const isSampled = affordable < survey.seriesCount;
+  const stored = storedSeriesOf(isSampled ? sampledView(view, survey, affordable) : view);
+  const source = { select: (read: SelectRequest) => stored.source.select(read, survey.shared) };
+  const { value, missing } = await evaluate({ ...stored, source }, survey.kinds);
+  return { value, missing, sampledFrom: isSampled || value.isCutShort ? survey.seriesCount : undefined };
 }
 
 function periodsOf(request: FindChangesRequest, nowMs: number): Periods {

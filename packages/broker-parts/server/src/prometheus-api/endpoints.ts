@@ -108,7 +108,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
       limitPerMetric: parameters.integer("limit_per_metric", -1),
     };
     const stored: MetricEntry[] = [];
-    for await (const entry of eachMetric(call, request.metric)) stored.push(entry);
+    for await (const entry of eachMetric(call, request.metric, { isApproximate: true })) stored.push(entry);
     const described = (await deps.descriptions?.read(signal)) ?? new Map();
     const isSelective = parameters.texts("match[]").length > 0;
     return {
@@ -301,7 +301,7 @@ async function addIndexed(call: Call, label: string, values: Set<string>): Promi
 /** Adds the values of a label from the list of the metrics or of the series. */
 async function addListed(call: Call, label: string, values: Set<string>): Promise<void> {
   if (label === "__name__") {
-    for await (const { name } of eachMetric(call)) values.add(name);
+    for await (const { name } of eachMetric(call, "", { isApproximate: true })) values.add(name);
     return;
   }
   const visit = ({ hostId, series }: HostSeries): boolean => {
@@ -346,7 +346,11 @@ async function visitHosts(
  *
  * @param name - restricts them to one metric, unless it is empty
  */
-async function* eachMetric(call: Call, name = "", hints: Pick<SeriesSelector, "isForLabelNames"> = {}) {
+async function* eachMetric(
+  call: Call,
+  name = "",
+  hints: Pick<SeriesSelector, "isForLabelNames" | "isApproximate"> = {},
+) {
   const named: Matcher[] = name === "" ? [] : [{ label: "__name__", type: "=", value: name }];
   const view = call.deps.source.view();
   for (const selector of selectorsOf(call))

@@ -111,12 +111,11 @@ async function* byHost(lists: readonly AsyncIterable<HostUsage>[]): AsyncGenerat
   }));
   try {
     for (let used = cursors; ; ) {
-      await Promise.all(
-        used.map(async (cursor) => {
-          cursor.head = (await cursor.iterator.next()).value;
-        }),
-      );
-      const [least] = cursors.flatMap(({ head }) => head?.hostId ?? []).sort();
+      const results = await Promise.all(used.map(({ iterator }) => iterator.next()));
+      for (let i = 0; i < used.length; i++) used[i]!.head = results[i]!.value;
+      let least: string | undefined;
+      for (const { head } of cursors)
+        if (head !== undefined && (least === undefined || head.hostId < least)) least = head.hostId;
       if (least === undefined) return;
       used = cursors.filter(({ head }) => head?.hostId === least);
       yield used.map(({ head }) => head!);

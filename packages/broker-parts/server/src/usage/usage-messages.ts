@@ -1,5 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ListUsageResponse, ListUsageResponseSchema } from "@mon/proto/internal";
+import { HostPacker, type PackedHost, type PackedHosts, unpackHosts } from "@mon/rpc";
 import { decodeSamples } from "@mon/store";
 import { encodeSamples, type HostUsage, type SeriesUsage } from "@mon/store/internal";
 
@@ -10,56 +11,80 @@ interface Part extends HostUsage {
   readonly series: SeriesUsage[];
 }
 
+/** The offsets of a series' numbers in `figures`. */
+const figure = {
+  bytes: 0,
+  recentSamples: 1,
+  today: 2,
+  yesterday: 3,
+  packedBytes: 4,
+  packedMs: 5,
+  firstMs: 6,
+  lastMs: 7,
+  recentMs: 8,
+} as const;
+const figureCount = 9;
+
+/** Sends the usage of hosts in messages of bounded size. What is missing has a message of its own. */
+export async function* packedUsageMessages(hosts: AsyncIterable<HostUsage>): AsyncGenerator<Message> {
+  const packer = new HostPacker();
+  const figures: number[] = [];
+  const messageOf = (packed: PackedHosts): Message => ({
+    packed,
+    figures: new Uint8Array(Float64Array.from(figures.splice(0)).buffer),
+  });
+  for await (const { hostId, series, recentMs, missing } of hosts) {
+    if (missing.length > 0) {
+      if (figures.length > 0) yield messageOf(packer.take());
+      yield { hostId, recentMs, missing: [...missing] };
+    }
+    for (const row of series) {
+      figures.push(
+        row.bytes,
+        row.recentSamples,
+        Number(row.hasToday),
+        Number(row.hasYesterday),
+        row.packedBytes ?? 0,
+        row.packedMs ?? 0,
+        row.firstMs ?? Number.POSITIVE_INFINITY,
+        row.lastMs ?? Number.NEGATIVE_INFINITY,
+        recentMs,
+      );
+      for (const packed of packer.addSeries(hostId, [row.series])) yield messageOf(packed);
+    }
+  }
+  if (figures.length > 0) yield messageOf(packer.take());
+}
+
 /** Maximum number of series per message, and maximum total length of their labels. */
 const messageMax = { series: 2_000, length: 200_000 } as const;
 
-/** Divides large hosts among several messages. @param joinsHosts - whether small hosts may share a message */
-export async function* usageMessages(
-  hosts: AsyncIterable<HostUsage>,
-  joinsHosts: boolean,
-): AsyncGenerator<Message> {
-  let parts: Part[] = [];
-  let size = { series: 0, length: 0 };
-  const take = (): Message => {
-    const message = messageOf(parts);
-    [parts, size] = [[], { series: 0, length: 0 }];
-    return message;
-  };
+/** Sends the usage in the form of 0.5.0, in which a message has one host, or a part of a large one. */
+export async function* usageMessages(hosts: AsyncIterable<HostUsage>): AsyncGenerator<Message> {
   for await (const host of hosts) {
-    // Only the first host of a message can name what is missing.
-    if (parts.length > 0 && (!joinsHosts || host.missing.length > 0)) yield take();
-    let part: Part | undefined;
-    for (let i = 0; i < Math.max(1, host.series.length); i++) {
-      if (size.series >= messageMax.series || size.length >= messageMax.length) yield take();
-      if (part === undefined || parts.length === 0) {
-        part = { ...host, series: [] };
-        parts.push(part);
+    let rows: SeriesUsage[] = [];
+    let length = 0;
+    for (const row of host.series) {
+      if (rows.length >= messageMax.series || length >= messageMax.length) {
+        yield plainMessageOf(host, rows);
+        [rows, length] = [[], 0];
       }
-      size.series++;
-      const row = host.series[i];
-      if (row === undefined) continue;
-      part.series.push(row);
+      rows.push(row);
       const { name, labels } = row.series;
-      size.length += labels.reduce((sum, label) => sum + label.name.length + label.value.length, name.length);
+      length += labels.reduce((sum, label) => sum + label.name.length + label.value.length, name.length);
     }
+    yield plainMessageOf(host, rows);
   }
-  if (parts.length > 0) yield take();
 }
 
-function messageOf(parts: readonly Part[]): Message {
-  const rows = parts.flatMap(({ series }) => series);
-  let index = 0;
-  const [first, ...furtherHosts] = parts.map(({ hostId, series, recentMs }) => ({
+function plainMessageOf({ hostId, recentMs, missing }: HostUsage, rows: readonly SeriesUsage[]): Message {
+  return {
     hostId,
     recentMs,
     series: encodeSamples(
-      series.map(({ series: { name, labels, kind } }) => ({ name, labels, kind, value: index++, flags: 0 })),
+      rows.map(({ series: { name, labels, kind } }, value) => ({ name, labels, kind, value, flags: 0 })),
     ),
-  }));
-  return {
-    ...first,
-    furtherHosts,
-    missing: [...parts[0]!.missing],
+    missing: [...missing],
     bytes: rows.map((row) => row.bytes),
     recentSamples: rows.map((row) => row.recentSamples),
     today: rows.map((row) => row.hasToday),
@@ -71,21 +96,45 @@ function messageOf(parts: readonly Part[]): Message {
   };
 }
 
+/** Reads a message of either form. */
 export function hostsOfMessage(message: ListUsageResponse): Part[] {
-  return [message, ...message.furtherHosts].map(({ hostId, series, recentMs }, place) => ({
-    hostId,
-    recentMs,
-    missing: place === 0 ? message.missing : [],
-    series: (series.length === 0 ? [] : decodeSamples(series)).map(({ name, labels, kind, value: i }) => ({
-      series: { name, labels, kind },
-      bytes: message.bytes[i]!,
-      recentSamples: message.recentSamples[i]!,
-      hasToday: message.today[i]!,
-      hasYesterday: message.yesterday[i]!,
-      packedBytes: message.packedBytes[i],
-      packedMs: message.packedMs[i],
-      firstMs: message.firstMs[i],
-      lastMs: message.lastMs[i],
-    })),
+  const { hostId, recentMs, missing, series, packed, figures } = message;
+  if (packed !== undefined) return unpackedParts(packed, figures);
+  const rows = (series.length === 0 ? [] : decodeSamples(series)).map(({ name, labels, kind, value: i }) => ({
+    series: { name, labels, kind },
+    bytes: message.bytes[i]!,
+    recentSamples: message.recentSamples[i]!,
+    hasToday: message.today[i]!,
+    hasYesterday: message.yesterday[i]!,
+    packedBytes: message.packedBytes[i],
+    packedMs: message.packedMs[i],
+    firstMs: message.firstMs[i],
+    lastMs: message.lastMs[i],
   }));
+  return [{ hostId, recentMs, missing, series: rows }];
+}
+
+function unpackedParts(packed: PackedHosts, bytes: Uint8Array): Part[] {
+  const hosts: PackedHost[] = [];
+  unpackHosts(packed, hosts);
+  // The copy is aligned for doubles, which the bytes of a message are not.
+  const figures = new Float64Array(new Uint8Array(bytes).buffer);
+  let at = -figureCount;
+  return hosts.map(({ hostId, runs }) => {
+    const rows = runs.map(({ series }) => {
+      at += figureCount;
+      return {
+        series,
+        bytes: figures[at + figure.bytes]!,
+        recentSamples: figures[at + figure.recentSamples]!,
+        hasToday: figures[at + figure.today] === 1,
+        hasYesterday: figures[at + figure.yesterday] === 1,
+        packedBytes: figures[at + figure.packedBytes],
+        packedMs: figures[at + figure.packedMs],
+        firstMs: figures[at + figure.firstMs],
+        lastMs: figures[at + figure.lastMs],
+      };
+    });
+    return { hostId, series: rows, recentMs: figures[at + figure.recentMs]!, missing: [] };
+  });
 }

@@ -14,7 +14,7 @@ import {
 } from "@mon/rpc";
 import { type HostDivision, type HostUsage, hostsToList, type UsageSelector } from "@mon/store/internal";
 import type { LimitedHostFacts } from "../health/facts.ts";
-import { hostsOfMessage, usageMessages } from "./usage-messages.ts";
+import { hostsOfMessage, packedUsageMessages, usageMessages } from "./usage-messages.ts";
 
 /** What usage needs of the cluster that the broker is a member of. */
 export interface UsageCluster extends PeerCluster<typeof UsagePeerService> {
@@ -81,7 +81,7 @@ export class UsagePeers {
       nodeId,
       matchers: matcherMessages(matchers),
       atMs: BigInt(atMs),
-      takesFurtherHosts: true,
+      acceptsPacked: true,
       hosts: [...(hostIds ?? [])],
     };
     let host: ReturnType<typeof hostsOfMessage>[number] | undefined;
@@ -108,14 +108,14 @@ export class UsagePeers {
 /** Adds the service to the peer port. */
 export function addUsagePeerService(router: ConnectRouter, gate: MemberGate, own: OwnUsage): void {
   servePeers(router, gate, UsagePeerService, {
-    async *listUsage({ hosts, matchers, atMs, takesFurtherHosts }, context) {
+    async *listUsage({ hosts, matchers, atMs, acceptsPacked }, context) {
       const selector = {
         ...(hosts.length > 0 && { hostIds: hosts }),
         matchers: matchersOf(matchers),
         atMs: Number(atMs),
         signal: context.signal,
       };
-      yield* usageMessages(own.usage(selector), takesFurtherHosts);
+      yield* (acceptsPacked ? packedUsageMessages : usageMessages)(own.usage(selector));
     },
     async listLimitedHosts() {
       return { hosts: [...(await own.limitedHosts())] };

@@ -170,10 +170,27 @@ export class UsageReport {
  * whole period.
  */
 function joined(copies: readonly HostUsage[], divisor: number): Figures[] {
-  const lists = copies
-    .toSorted((a, b) => recentSamplesOf(b) - recentSamplesOf(a))
-    .map(({ series, recentMs }) => series.map((usage) => figuresOf(usage, recentMs, divisor)));
-  if (copies.length === 1) return lists[0]!;
+  const listOf = ({ series, recentMs }: HostUsage): Figures[] =>
+    series.map((usage) => figuresOf(usage, recentMs, divisor));
+  if (copies.length === 1) return listOf(copies[0]!);
+  const lists = copies.toSorted((a, b) => recentSamplesOf(b) - recentSamplesOf(a)).map(listOf);
+  const all = joinedInOrder(lists) ?? joinedByKey(lists);
+  // A store's time ranges include the hours between its partitions, which other brokers own.
+  for (const one of all)
+    if (one.lastMs > one.firstMs) one.packedMs = Math.min(one.packedMs, one.lastMs - one.firstMs);
+  return all;
+}
+
+/** Joins lists that have the same series in the same order, as copies mostly do. */
+function joinedInOrder([first, ...others]: readonly Figures[][]): Figures[] | undefined {
+  const isAligned = (list: readonly Figures[]): boolean =>
+    list.length === first!.length && list.every(({ series }, i) => isSameSeries(series, first![i]!.series));
+  if (!others.every(isAligned)) return undefined;
+  for (const list of others) for (let i = 0; i < list.length; i++) addFigures(first![i]!, list[i]!);
+  return first;
+}
+
+function joinedByKey(lists: readonly Figures[][]): Figures[] {
   // The sort is stable, and needs no keys, which would take more time than all the rest.
   const sorted = lists
     .flat()
@@ -184,9 +201,6 @@ function joined(copies: readonly HostUsage[], divisor: number): Figures[] {
     if (last !== undefined && isSameSeries(last.series, figures.series)) addFigures(last, figures);
     else all.push(figures);
   }
-  // A store's time ranges include the hours between its partitions, which other brokers own.
-  for (const one of all)
-    if (one.lastMs > one.firstMs) one.packedMs = Math.min(one.packedMs, one.lastMs - one.firstMs);
   return all;
 }
 

@@ -178,7 +178,7 @@ export async function metricsWithRetired(
 ): Promise<MetricEntry[]> {
   const { matchers, range, signal } = selector;
   const listed = await listMetricsInTurns(deps.catalogue, selector, () => nextQueryTurn(signal), deps.stored);
-  const hostIds = hostsWithRetired(deps, selector);
+  const hostIds = selector.isForLatest ? [] : hostsWithRetired(deps, selector);
   if (hostIds.length === 0) return listed;
   if (selector.isForLabelNames && (matchers?.length ?? 0) < matcherLimits.matchers)
     return await withRetiredLabelNames(deps, selector, listed);

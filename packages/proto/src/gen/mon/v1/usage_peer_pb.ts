@@ -6,13 +6,15 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Matcher } from "./query_pb.ts";
 import { file_mon_v1_query } from "./query_pb.ts";
+import type { ReplicaPackedHosts } from "./replica_pb.ts";
+import { file_mon_v1_replica } from "./replica_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file mon/v1/usage_peer.proto.
  */
 export const file_mon_v1_usage_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chdtb24vdjEvdXNhZ2VfcGVlci5wcm90bxIGbW9uLnYxIoEBChBMaXN0VXNhZ2VSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSIQoIbWF0Y2hlcnMYAiADKAsyDy5tb24udjEuTWF0Y2hlchINCgVhdF9tcxgDIAEoAxIbChN0YWtlc19mdXJ0aGVyX2hvc3RzGAQgASgIEg0KBWhvc3RzGAUgAygJIp4CChFMaXN0VXNhZ2VSZXNwb25zZRIPCgdob3N0X2lkGAEgASgJEg4KBnNlcmllcxgCIAEoDBINCgVieXRlcxgDIAMoARIWCg5yZWNlbnRfc2FtcGxlcxgEIAMoDRINCgV0b2RheRgFIAMoCBIRCgl5ZXN0ZXJkYXkYBiADKAgSEQoJcmVjZW50X21zGAcgASgBEg8KB21pc3NpbmcYCCADKAkSFAoMcGFja2VkX2J5dGVzGAkgAygBEhEKCXBhY2tlZF9tcxgKIAMoARIQCghmaXJzdF9tcxgLIAMoARIPCgdsYXN0X21zGAwgAygBEi8KDWZ1cnRoZXJfaG9zdHMYDSADKAsyGC5tb24udjEuRnVydGhlckhvc3RVc2FnZSJGChBGdXJ0aGVySG9zdFVzYWdlEg8KB2hvc3RfaWQYASABKAkSDgoGc2VyaWVzGAIgASgMEhEKCXJlY2VudF9tcxgDIAEoASIqChdMaXN0TGltaXRlZEhvc3RzUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIj4KGExpc3RMaW1pdGVkSG9zdHNSZXNwb25zZRIiCgVob3N0cxgBIAMoCzITLm1vbi52MS5MaW1pdGVkSG9zdCJ2CgtMaW1pdGVkSG9zdBIPCgdob3N0X2lkGAEgASgJEg8KB3NhbXBsZXMYAiABKAESDgoGbWV0cmljGAMgASgJEg0KBWxhYmVsGAQgASgJEg4KBnZhbHVlcxgFIAEoDRIWCg5sYXJnZXN0X21ldHJpYxgGIAEoCTKtAQoQVXNhZ2VQZWVyU2VydmljZRJCCglMaXN0VXNhZ2USGC5tb24udjEuTGlzdFVzYWdlUmVxdWVzdBoZLm1vbi52MS5MaXN0VXNhZ2VSZXNwb25zZTABElUKEExpc3RMaW1pdGVkSG9zdHMSHy5tb24udjEuTGlzdExpbWl0ZWRIb3N0c1JlcXVlc3QaIC5tb24udjEuTGlzdExpbWl0ZWRIb3N0c1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_query]);
+  fileDesc("Chdtb24vdjEvdXNhZ2VfcGVlci5wcm90bxIGbW9uLnYxInwKEExpc3RVc2FnZVJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIhCghtYXRjaGVycxgCIAMoCzIPLm1vbi52MS5NYXRjaGVyEg0KBWF0X21zGAMgASgDEhYKDmFjY2VwdHNfcGFja2VkGAQgASgIEg0KBWhvc3RzGAUgAygJIqoCChFMaXN0VXNhZ2VSZXNwb25zZRIPCgdob3N0X2lkGAEgASgJEg4KBnNlcmllcxgCIAEoDBINCgVieXRlcxgDIAMoARIWCg5yZWNlbnRfc2FtcGxlcxgEIAMoDRINCgV0b2RheRgFIAMoCBIRCgl5ZXN0ZXJkYXkYBiADKAgSEQoJcmVjZW50X21zGAcgASgBEg8KB21pc3NpbmcYCCADKAkSFAoMcGFja2VkX2J5dGVzGAkgAygBEhEKCXBhY2tlZF9tcxgKIAMoARIQCghmaXJzdF9tcxgLIAMoARIPCgdsYXN0X21zGAwgAygBEioKBnBhY2tlZBgNIAEoCzIaLm1vbi52MS5SZXBsaWNhUGFja2VkSG9zdHMSDwoHZmlndXJlcxgOIAEoDCIqChdMaXN0TGltaXRlZEhvc3RzUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIj4KGExpc3RMaW1pdGVkSG9zdHNSZXNwb25zZRIiCgVob3N0cxgBIAMoCzITLm1vbi52MS5MaW1pdGVkSG9zdCJ2CgtMaW1pdGVkSG9zdBIPCgdob3N0X2lkGAEgASgJEg8KB3NhbXBsZXMYAiABKAESDgoGbWV0cmljGAMgASgJEg0KBWxhYmVsGAQgASgJEg4KBnZhbHVlcxgFIAEoDRIWCg5sYXJnZXN0X21ldHJpYxgGIAEoCTKtAQoQVXNhZ2VQZWVyU2VydmljZRJCCglMaXN0VXNhZ2USGC5tb24udjEuTGlzdFVzYWdlUmVxdWVzdBoZLm1vbi52MS5MaXN0VXNhZ2VSZXNwb25zZTABElUKEExpc3RMaW1pdGVkSG9zdHMSHy5tb24udjEuTGlzdExpbWl0ZWRIb3N0c1JlcXVlc3QaIC5tb24udjEuTGlzdExpbWl0ZWRIb3N0c1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_query, file_mon_v1_replica]);
 
 /**
  * Which series to list.
@@ -42,11 +44,11 @@ export type ListUsageRequest = Message<"mon.v1.ListUsageRequest"> & {
   atMs: bigint;
 
   /**
-   * Whether the caller reads `further_hosts`.
+   * Whether the caller reads `packed`. Otherwise a message has one host.
    *
-   * @generated from field: bool takes_further_hosts = 4;
+   * @generated from field: bool accepts_packed = 4;
    */
-  takesFurtherHosts: boolean;
+  acceptsPacked: boolean;
 
   /**
    * Hosts by id; empty for all. A broker of 0.5.0 ignores it.
@@ -154,11 +156,19 @@ export type ListUsageResponse = Message<"mon.v1.ListUsageResponse"> & {
   lastMs: number[];
 
   /**
-   * The hosts that follow the first. Their series are in the same lists.
+   * Replaces all other fields but `missing`. Each series has no timestamps; its figures are in `figures`.
    *
-   * @generated from field: repeated mon.v1.FurtherHostUsage further_hosts = 13;
+   * @generated from field: mon.v1.ReplicaPackedHosts packed = 13;
    */
-  furtherHosts: FurtherHostUsage[];
+  packed?: ReplicaPackedHosts | undefined;
+
+  /**
+   * Little-endian doubles for each series of `packed`: `bytes`, `recent_samples`, `today`, `yesterday`, `packed_bytes`, `packed_ms`,
+   * `first_ms`, `last_ms`, and the `recent_ms` of its host.
+   *
+   * @generated from field: bytes figures = 14;
+   */
+  figures: Uint8Array;
 };
 
 /**
@@ -167,41 +177,6 @@ export type ListUsageResponse = Message<"mon.v1.ListUsageResponse"> & {
  */
 export const ListUsageResponseSchema: GenMessage<ListUsageResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_usage_peer, 1);
-
-/**
- * Some series of one host, with the meanings of the fields of `ListUsageResponse`.
- *
- * @generated from message mon.v1.FurtherHostUsage
- */
-export type FurtherHostUsage = Message<"mon.v1.FurtherHostUsage"> & {
-  /**
-   * The host.
-   *
-   * @generated from field: string host_id = 1;
-   */
-  hostId: string;
-
-  /**
-   * The series as canonical samples.
-   *
-   * @generated from field: bytes series = 2;
-   */
-  series: Uint8Array;
-
-  /**
-   * The time that the recent samples cover, in milliseconds.
-   *
-   * @generated from field: double recent_ms = 3;
-   */
-  recentMs: number;
-};
-
-/**
- * Describes the message mon.v1.FurtherHostUsage.
- * Use `create(FurtherHostUsageSchema)` to create a new message.
- */
-export const FurtherHostUsageSchema: GenMessage<FurtherHostUsage> = /*@__PURE__*/
-  messageDesc(file_mon_v1_usage_peer, 2);
 
 /**
  * Asks for the hosts that are at a series limit.
@@ -222,7 +197,7 @@ export type ListLimitedHostsRequest = Message<"mon.v1.ListLimitedHostsRequest"> 
  * Use `create(ListLimitedHostsRequestSchema)` to create a new message.
  */
 export const ListLimitedHostsRequestSchema: GenMessage<ListLimitedHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_usage_peer, 3);
+  messageDesc(file_mon_v1_usage_peer, 2);
 
 /**
  * The hosts with the most rejected samples.
@@ -243,7 +218,7 @@ export type ListLimitedHostsResponse = Message<"mon.v1.ListLimitedHostsResponse"
  * Use `create(ListLimitedHostsResponseSchema)` to create a new message.
  */
 export const ListLimitedHostsResponseSchema: GenMessage<ListLimitedHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_usage_peer, 4);
+  messageDesc(file_mon_v1_usage_peer, 3);
 
 /**
  * A host that is at a series limit, and the likely cause.
@@ -299,7 +274,7 @@ export type LimitedHost = Message<"mon.v1.LimitedHost"> & {
  * Use `create(LimitedHostSchema)` to create a new message.
  */
 export const LimitedHostSchema: GenMessage<LimitedHost> = /*@__PURE__*/
-  messageDesc(file_mon_v1_usage_peer, 5);
+  messageDesc(file_mon_v1_usage_peer, 4);
 
 /**
  * How brokers ask each other what their stores hold, and which series they have rejected.

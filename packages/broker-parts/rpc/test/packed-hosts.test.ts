@@ -1,6 +1,6 @@
 import { Kind, type SeriesRun } from "@mon/store";
 import { expect, it } from "vitest";
-import { HostPacker, type PackedHost, type PackedHosts, unpackHosts } from "../src/copies/packed-hosts.ts";
+import { HostPacker, type PackedHost, type PackedHosts, unpackHosts } from "../src/packed-hosts.ts";
 
 function runOf(name: string, timestampsMs: Float64Array): SeriesRun {
   const series = { name, labels: [{ name: "zone", value: 'é"\n' }], kind: Kind.counter };
