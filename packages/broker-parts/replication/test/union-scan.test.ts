@@ -41,6 +41,7 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
   }
   const calls: string[] = [];
   const instead = new Map<string, Partial<ReadPeer>>();
+  const working = new Set<string>();
   const peers = (nodeId: string): ReadPeer => {
     const { server } = members.find((member) => member.nodeId === nodeId)!;
     return {
@@ -60,6 +61,8 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
     members,
     calls,
     instead,
+    working,
+    clock,
     book,
     async scan(
       options: UnionReaderOptions = {},
@@ -69,11 +72,11 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
     ): Promise<{ hosts: HostRuns[]; missing: string[] }> {
       const missing: string[] = [];
       const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
-      const hosts = new UnionReader({ book, peers, clock, divide: async () => division }, options).scan(
-        { range, reduction },
-        complain,
-        async () => {},
-      );
+      const isWorking = (nodeId: string): boolean => working.has(nodeId);
+      const hosts = new UnionReader(
+        { book, peers, clock, isWorking, divide: async () => division },
+        options,
+      ).scan({ range, reduction }, complain, async () => {});
       return { hosts: await bench.settle(gather(hosts), 600_000), missing };
     },
     /** Reads a single store that has the reports of all members. */
@@ -184,6 +187,24 @@ it("R23: a member that falls silent during a scan does no harm; with a loss at a
     },
   });
   expect((await scan()).missing).toEqual(["b: no reply within 5000 ms", "c: table 7 is torn"]);
+});
+
+it("R23: waits for the long searches of members that are working, if the result needs them (P5)", async () => {
+  const { scan, members, instead, working, clock, byHost } = await cluster();
+  for (const { nodeId, server } of members) {
+    working.add(nodeId);
+    instead.set(nodeId, {
+      async *scan(request) {
+        await new Promise<void>((resolve) => clock.setTimeout(resolve, 12_000));
+        yield* server.scan(request);
+      },
+    });
+  }
+  const { hosts, missing } = await scan();
+  expect(missing).toEqual([]);
+  expect(hosts).toHaveLength((await byHost()).length);
+  working.delete("b");
+  expect((await scan()).missing).toEqual(["a: no reply within 5000 ms", "b: no reply within 5000 ms"]);
 });
 
 it("R22: a scan continues under an epoch that members learn meanwhile, and gives each host once", async () => {

@@ -1,11 +1,12 @@
 import type { HostRuns, SampleSelector } from "@mon/store";
 import { type HostDivision, hostsToList } from "@mon/store/internal";
-import { callWithin, valueIn } from "../call.ts";
+import { valueIn } from "../call.ts";
 import { mayBeIncomplete } from "../completeness.ts";
 import { ReplicationError } from "../errors.ts";
 import { reasonsIn } from "../lost-data.ts";
 import type { DigestRequest, PeerRuns, PeerScanRequest } from "../peer.ts";
 import type { Holders } from "../topology.ts";
+import { Reliance } from "./reliance.ts";
 import type { UnionReaderDeps } from "./union-reader-deps.ts";
 
 /** What a round asks of the members, in addition to the selector. */
@@ -46,6 +47,8 @@ export class ScanRound implements Disposable {
     this.#signal = selector.signal;
     this.#signal?.throwIfAborted();
     this.#signal?.addEventListener("abort", this.#abort);
+    const read = { holders: this.#holders, timeoutMs, signal: this.#signal, absentIds: failures.keys() };
+    const reliance = new Reliance(deps, read);
     this.#members = this.#holders.nodeIds
       .filter((nodeId) => !failures.has(nodeId))
       .flatMap((nodeId) => {
@@ -59,7 +62,7 @@ export class ScanRound implements Disposable {
           digests: digests && { ...digests, nodeId },
           hostSamplesMax,
         };
-        return new MemberScan(deps, nodeId, request, timeoutMs);
+        return new MemberScan(deps, nodeId, request, reliance);
       });
   }
 
@@ -134,17 +137,17 @@ class MemberScan {
   /** The targets that the first batch has listed. A member that has sent no batch contributes none. */
   targets: PeerRuns["targets"] = [];
   readonly #deps: UnionReaderDeps;
-  readonly #timeoutMs: number;
+  readonly #reliance: Reliance;
   readonly #batches: AsyncGenerator<PeerRuns, void>;
   #isOpen = true;
   #isFirst = true;
   #hosts: readonly MemberHost[] = [];
   #next = 0;
 
-  constructor(deps: UnionReaderDeps, nodeId: string, request: PeerScanRequest, timeoutMs: number) {
+  constructor(deps: UnionReaderDeps, nodeId: string, request: PeerScanRequest, reliance: Reliance) {
     this.#deps = deps;
     this.nodeId = nodeId;
-    this.#timeoutMs = timeoutMs;
+    this.#reliance = reliance;
     this.#batches = this.#read(request);
   }
 
@@ -164,9 +167,7 @@ class MemberScan {
   async fill(): Promise<void> {
     if (!this.needsBatch) return;
     this.#isOpen = false;
-    const { clock, timedOut } = this.#deps;
-    const next = (): Promise<IteratorResult<PeerRuns, void>> => this.#batches.next();
-    const { done, value } = await callWithin(clock, this.#timeoutMs, next, () => timedOut?.(this.nodeId));
+    const { done, value } = await this.#reliance.call(this.nodeId, () => this.#batches.next());
     this.isFinished = done === true;
     if (done === true) return;
     this.#isOpen = true;

@@ -1,4 +1,3 @@
-import type { Clock } from "@mon/base/internal";
 import {
   compareSamples,
   type HostEntry,
@@ -25,7 +24,7 @@ import {
   textOf,
   unionByKey,
 } from "@mon/store/internal";
-import { callWithin, valueIn } from "../call.ts";
+import { valueIn } from "../call.ts";
 import type { CataloguePeer, CataloguePeersById, HostPage, PeerSeriesRequest } from "../catalogue-peer.ts";
 import { mayBeIncomplete } from "../completeness.ts";
 import { ReplicationError } from "../errors.ts";
@@ -33,15 +32,13 @@ import type { PeerReply } from "../peer.ts";
 import type { RingView } from "../ring-view.ts";
 import type { Holders } from "../topology.ts";
 import { ReaderMemory } from "./reader-memory.ts";
+import { Reliance, type RelianceDeps } from "./reliance.ts";
 
-export interface UnionCatalogueDeps {
+export interface UnionCatalogueDeps extends RelianceDeps {
   readonly book: RingView;
   readonly peers: CataloguePeersById;
-  readonly clock: Clock;
   /** Returns why a member may lack samples, if it does. Members report their damage only in replies with samples. */
   readonly lostCopyOf?: (nodeId: string, extent: LossExtent) => string | undefined;
-  /** Whether a member is known to run. If the result needs such a member, the timeout does not apply to it. */
-  readonly isWorking?: (nodeId: string) => boolean;
   /** Returns the members from which alone the hosts of a large selection can be listed. By default all copies are read. */
   readonly divide?: (selector: SeriesSelector) => Promise<HostDivision | undefined>;
   /** Yields to the event loop while the replies for the query with this signal are merged. */
@@ -55,19 +52,8 @@ export interface UnionCatalogueOptions {
   readonly roundsMax?: number;
 }
 
-/** The longest wait for a member that is working. A search through millions of ended series is silent until it has found them all. */
-const workMsMax = 60_000;
-
 /** Called with human-readable reasons why a result may be incomplete. */
 export type Complain = (reasons: readonly string[]) => void;
-
-/** How much one request depends on each member. */
-interface Reliance {
-  readonly signal: AbortSignal | undefined;
-  readonly holders: Holders;
-  /** The members that the result already has to do without. */
-  readonly absentIds: Set<string>;
-}
 
 /** The replies of the members, and the failures of those that did not reply. */
 interface Answers<Value> {
@@ -203,11 +189,12 @@ export class UnionCatalogue {
     }, selector.signal);
     const { range = allTime, hostIds, signal } = selector;
     const lost = this.#damaged(values, { range, hostIds });
-    const reliance = { signal, holders, absentIds: new Set([...absent.keys(), ...lost.keys()]) };
+    const absentIds = [...absent.keys(), ...lost.keys()];
+    const reliance = new Reliance(this.#deps, { signal, holders, timeoutMs: this.#timeoutMs, absentIds });
     const streams: Stream[] = [];
     try {
       for (const { nodeId, value } of values) {
-        streams.push(new Stream(nodeId, value, (read) => this.#call(nodeId, read, reliance)));
+        streams.push(new Stream(nodeId, value, (read) => reliance.call(nodeId, read)));
       }
       for (;;) {
         if (streams.some(({ needsBatch }) => needsBatch)) {
@@ -326,12 +313,12 @@ export class UnionCatalogue {
       const { epoch } = book;
       const holders = book.topology.allHolders();
       const absent = new Map<string, string>();
-      const reliance = { signal, holders, absentIds: new Set<string>() };
+      const reliance = new Reliance(this.#deps, { signal, holders, timeoutMs: this.#timeoutMs });
       const answers = await Promise.all(
         holders.nodeIds.map(async (nodeId) => {
           try {
             const ask = async (): Promise<Value> => valueIn(await call(peers(nodeId), epoch, nodeId), book);
-            return [{ nodeId, value: await this.#call(nodeId, ask, reliance) }];
+            return [{ nodeId, value: await reliance.call(nodeId, ask) }];
           } catch (error) {
             absent.set(nodeId, ReplicationError.from(error).message);
             return [];
@@ -340,24 +327,6 @@ export class UnionCatalogue {
       );
       if (book.epoch > epoch && round < this.#roundsMax) continue;
       return { values: answers.flat(), absent, holders };
-    }
-  }
-
-  /** Calls a member. It gives up at the timeout, unless the member is working and the result would be incomplete without it. */
-  async #call<Value>(nodeId: string, call: () => Promise<Value>, reliance: Reliance): Promise<Value> {
-    const { clock, isWorking } = this.#deps;
-    const keepsWaiting = (waitedMs: number): boolean =>
-      mayBeIncomplete(reliance.holders, [...reliance.absentIds, nodeId]) &&
-      waitedMs < workMsMax &&
-      !reliance.signal?.aborted &&
-      isWorking?.(nodeId) === true;
-    // The timeouts of all members may pass in one turn, so each is counted before its error arrives.
-    const countAbsent = (): void => void reliance.absentIds.add(nodeId);
-    try {
-      return await callWithin(clock, this.#timeoutMs, call, countAbsent, keepsWaiting);
-    } catch (error) {
-      countAbsent();
-      throw error;
     }
   }
 }

@@ -1,17 +1,14 @@
-import type { Clock } from "@mon/base/internal";
 import type { SeriesSelector } from "@mon/store";
 import type { LostData } from "../lost-data.ts";
 import type { ReadPeer } from "../peer.ts";
 import type { RingView } from "../ring-view.ts";
 import type { CopyDivision } from "../shares/copy-shares.ts";
+import type { RelianceDeps } from "./reliance.ts";
 
 /** The dependencies that all reads from several members share. */
-export interface UnionReaderDeps {
+export interface UnionReaderDeps extends RelianceDeps {
   readonly book: RingView;
   readonly peers: (nodeId: string) => ReadPeer;
-  readonly clock: Clock;
-  /** Called when a member has not replied in time. */
-  readonly timedOut?: ((nodeId: string) => void) | undefined;
   /** Returns the members from which alone the hosts of a large selection can be read. By default all copies are read. */
   readonly divide?: ((selector: SeriesSelector) => Promise<CopyDivision | undefined>) | undefined;
   /** A scan names these losses, whichever members respond. */
