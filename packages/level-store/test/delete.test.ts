@@ -209,7 +209,8 @@ it("does not answer for targets from the index while tombstones hide samples", a
   const range = { startMs: t0 + 600_000, endMs: t0 + 720_000 };
   const deletion = deletionOf("noise", range);
   const selector = { range, matchers: deletion.selectors[0]! };
-  expect(await store.targets(selector)).toHaveLength(2);
+  expect(await store.targets({ ...selector, targetsMax: 2 })).toHaveLength(2);
+  expect(await store.targets({ ...selector, targetsMax: 1 })).toBeUndefined();
   await store.deleteSamples(deletion);
   expect(await store.targets(selector)).toBeUndefined();
 });

@@ -80,6 +80,8 @@ export interface SeriesSelector {
   readonly isApproximate?: boolean | undefined;
   /** Lets {@link QueryShortcuts.targets} and {@link Inventory.metrics} consider only the series that {@link Inventory.latest} has. */
   readonly isForLatest?: boolean | undefined;
+  /** Lets {@link QueryShortcuts.targets} give undefined instead of more targets than this. */
+  readonly targetsMax?: number | undefined;
   /** Lets `series` omit the series whose samples the store has handed over to others. */
   readonly skipsEmpty?: boolean | undefined;
   /** Lets {@link Inventory.metrics} give any entries that together have the label names of the selected series. */

@@ -85,6 +85,7 @@ export function composeStorage(
       receivedCopies: (fragments) => collisions.inspectCopies(fragments),
       budget: peerBudget,
       openAccount: () => openAccount("broker"),
+      queryBytesMax: config.query.memoryBytesMax,
       isOverloaded,
       knownNow: knownClock.now,
       draining,

@@ -90,6 +90,8 @@ export interface ReplicationDeps {
   readonly budget: ByteBudget;
   /** Limits the memory of the reads that this broker serves. */
   readonly openAccount?: OpenAccount | undefined;
+  /** The limit on the memory of all queries. */
+  readonly queryBytesMax?: number | undefined;
   readonly retentionMs: () => number;
   /** Returns the cluster's time, which may differ from this broker's clock. */
   readonly knownNow: () => number;
@@ -155,6 +157,8 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   readonly #lostData: LostData = () => this.#deps.losses.ledger.ofData;
   readonly #keptFromMs = (): number => this.#deps.knownNow() - this.#deps.retentionMs() - blockMs;
   readonly #timedOut = (nodeId: string): void => this.#deps.cluster.peers.noteTimeout(nodeId);
+  readonly #isWorking = (nodeId: string): boolean =>
+    nodeId === this.#deps.cluster.nodeId || this.#deps.cluster.peers.isHeard(nodeId);
   #storeProblem: string | undefined;
   #starting: Promise<void> = Promise.resolve();
 
@@ -228,7 +232,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     this.#catalogue = new UnionCatalogue({
       lostCopyOf: (nodeId, extent) => lostCopyIn(this.#deps.losses.ledger.open, nodeId, extent),
       divide: (selector) => this.#divide(selector),
-      isWorking: (id) => id === nodeId || cluster.peers.isHeard(id),
+      isWorking: this.#isWorking,
       nextQueryTurn,
       book,
       clock,
@@ -247,6 +251,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       storeMark: () => (store.changes === undefined ? "" : logIdOf(store.changes)),
       timedOut: this.#timedOut,
       keptFromMs: this.#keptFromMs,
+      queryBytesMax: deps.queryBytesMax,
       peers: (id) => ({
         survey: (request) => surveyOf(this.#readPeer(id).client(ReplicaService), nodeId, request),
       }),
@@ -363,6 +368,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           clock: steadyClock,
           lostData: this.#lostData,
           divide: (selector) => this.#divide(selector),
+          isWorking: this.#isWorking,
           timedOut: this.#timedOut,
           peers: (id) => (id === cluster.nodeId ? this.#server : remote(id)),
         },

@@ -20,6 +20,7 @@ import {
   type SurveyedStore,
   type SurveyPeer,
   type SurveyRequest,
+  surveyedHostsMax,
   surveyStore,
 } from "./survey.ts";
 
@@ -37,6 +38,8 @@ export interface CopySharesDeps {
   readonly timedOut?: ((nodeId: string) => void) | undefined;
   /** Returns the start of the retention period. Members trim older partitions at different times. */
   readonly keptFromMs: () => number;
+  /** The limit on the memory of queries. A selection with too many hosts for it is not divided. */
+  readonly queryBytesMax?: number | undefined;
   /** Yields to the event loop for the query with this signal. */
   readonly nextQueryTurn: (signal: AbortSignal) => Promise<void>;
 }
@@ -154,11 +157,12 @@ export class CopyShares implements SurveyPeer {
   }
 
   survey(request: SurveyRequest): Promise<PeerReply<Survey | undefined>> {
-    const { server, store, storeMark } = this.#deps;
+    const { server, store, storeMark, book, queryBytesMax = Number.POSITIVE_INFINITY } = this.#deps;
     const { epoch, boundsMs } = request;
     return server.answer(epoch, async () => {
       const mark = storeMark();
-      const survey = await surveyStore(store, request);
+      const hostsMax = surveyedHostsMax(queryBytesMax, book.topology.allHolders().nodeIds.length);
+      const survey = await surveyStore(store, request, hostsMax);
       // This comes second, because the survey may have found damage, and the epoch may have changed meanwhile.
       const losses = await server.losses({ epoch });
       const isIntact =

@@ -29,7 +29,16 @@ export interface SurveyPeer {
 export type SurveyedStore = Pick<QueryShortcuts, "targets"> & Pick<ReplicaStore, "checksums">;
 
 /** A survey has to fit into one message. */
-const hostsMax = 100_000;
+const hostsPerMessageMax = 100_000;
+/** The memory that the planning broker needs for each host of each survey. */
+const surveyedHostBytes = 350;
+/** A member lists no more targets than this for each host that its survey may have. */
+const targetsPerHostMax = 2;
+
+/** Returns the most hosts in a member's survey, so that the surveys of all members take at most a quarter of the memory for queries. */
+export function surveyedHostsMax(queryBytesMax: number, members: number): number {
+  return Math.min(hostsPerMessageMax, Math.floor(queryBytesMax / 4 / surveyedHostBytes / members));
+}
 
 /**
  * Returns the bounds of periods that cover the partitions of a range. Each is twice as long as the next, because copies mostly differ in
@@ -43,18 +52,20 @@ export function periodBounds({ startMs, endMs }: TimeRange): number[] {
   return boundsMs;
 }
 
-/** Surveys a store from its indexes. @returns undefined if it has none for these selections */
+/** Surveys a store from its indexes. @returns undefined if it has none for these selections, or they have too many hosts */
 export async function surveyStore(
   store: SurveyedStore,
   { selections, boundsMs, signal }: SurveyRequest,
+  hostsMax: number,
 ): Promise<Omit<Survey, "storeMark"> | undefined> {
   const found = new HostInstances();
+  const targetsMax = targetsPerHostMax * hostsMax;
   for (const selection of selections) {
-    const targets = await store.targets({ ...selection, signal, isApproximate: true });
+    const targets = await store.targets({ ...selection, signal, isApproximate: true, targetsMax });
     if (targets === undefined) return undefined;
     for (const target of targets) found.addTarget(target.hostId, target);
+    if (found.byHost.size > hostsMax) return undefined;
   }
-  if (found.byHost.size > hostsMax) return undefined;
   const checksums = await store.checksums({ hostIds: [...found.byHost.keys()], boundsMs, signal });
   return { hosts: [...found.byHost], checksums };
 }

@@ -90,6 +90,10 @@ export class Search {
     return this.#found.decodeTargets(this.#found.numbers());
   }
 
+  get targetCount(): number {
+    return this.#found.size;
+  }
+
   /** Returns the names of the labels of {@link targets}. */
   targetLabelNames(): string[] {
     const { keys } = this.#found.targets;

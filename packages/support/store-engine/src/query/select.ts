@@ -84,7 +84,9 @@ export async function listTargets(
   using held = new HeldMemory(selector.memory);
   const search = await searchIn(view, selector, { isForTargets: true, hold: held.hold });
   for (const reason of search.missing) deps.noteUnreadable(reason);
-  return search.targets();
+  return search.targetCount > (selector.targetsMax ?? Number.POSITIVE_INFINITY)
+    ? undefined
+    : search.targets();
 }
 
 /** Lists the values of a label in {@link listSeries}. @returns undefined if deleted or expired samples may hide one of them */
