@@ -32,6 +32,7 @@ const purePackages: ReadonlySet<string> = new Set([
   "@prometheus-io/lezer-promql",
   "crc-32",
   "ipaddr.js",
+  "js-md5",
   "js-sha256",
   "re2js",
   "semver",

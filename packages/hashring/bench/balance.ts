@@ -43,6 +43,7 @@ function quantile(sorted: readonly number[], part: number): string {
 const subjects: Readonly<Record<string, Heaviest>> = {
   "mon, crc32-fmix32 (default)": ofRing("crc32-fmix32"),
   "mon, crc32": ofRing("crc32"),
+  "mon, murmur3": ofRing("murmur3"),
   "consistent-hash": ofPeer(createConsistentHash),
   "node-hashring": ofPeer(createNodeHashring),
   hashring: ofPeer(createKetama),

@@ -24,11 +24,16 @@ declare module "node-hashring" {
 
 declare module "hashring" {
   export default class HashRing {
-    constructor(nodes: string[], algorithm?: string, options?: Record<string, unknown>);
+    constructor(
+      nodes: string[] | Record<string, number>,
+      algorithm?: string,
+      options?: Record<string, unknown>,
+    );
     /** Ascending positions. */
     readonly ring: { value: number; server: string }[];
     add(node: string): this;
     remove(node: string): this;
     get(key: string): string;
+    range(key: string, size: number): string[];
   }
 }

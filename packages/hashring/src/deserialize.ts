@@ -40,6 +40,8 @@ function rebuild(parameters: unknown, members: unknown, hashes: readonly RingHas
       parameters: parameters as Partial<RingParameters>,
       members: members as MemberOptions[],
       hashes,
+      // Its writer has accepted the ids.
+      allowCollidingIds: true,
     });
   } catch (error) {
     if (error instanceof RingError && error.code === "RING_UNKNOWN_HASH") throw error;

@@ -1,6 +1,7 @@
 /** Stable error codes. Switch on the code, never on the message. The README gives the remedy for each. */
 export type RingErrorCode =
   | "RING_DUPLICATE_MEMBER"
+  | "RING_COLLIDING_IDS"
   | "RING_UNKNOWN_MEMBER"
   | "RING_UNKNOWN_HASH"
   | "RING_INCOMPARABLE"

@@ -9,8 +9,8 @@ export interface MemberOptions {
   readonly id: string;
 
   /**
-   * Share of the key space relative to the other members. Default 1; positive. It sets the number of points,
-   * `round(vnodes × weight)` but at least one, so steps finer than 1 / vnodes have no effect.
+   * Share of the key space relative to the other members. Default 1. It sets the number of points, `round(vnodes × weight)`
+   * but at least one, so steps finer than 1 / vnodes have no effect. A member of weight 0 has no points, and owns no keys.
    */
   readonly weight?: number;
 
@@ -43,11 +43,16 @@ export function resolveMember(member: MemberOptions): Member {
   }
   const { id, weight = 1, zone } = member;
   assertName("member id", id);
+  // Other fields are allowed, because members are often the caller's own records.
+  if ("vnodes" in member)
+    throw new TypeError(
+      `member ${id} has no field vnodes: set its weight, which multiplies parameters.vnodes`,
+    );
   if (typeof weight !== "number") {
     throw new TypeError(`expected weight of ${id} to be a number, got ${typeof weight}`);
   }
-  if (!(weight > 0 && weight < Number.POSITIVE_INFINITY)) {
-    throw new RangeError(`expected weight of ${id} to be positive and finite, got ${weight}`);
+  if (!(weight >= 0 && weight < Number.POSITIVE_INFINITY)) {
+    throw new RangeError(`expected weight of ${id} to be finite and at least 0, got ${weight}`);
   }
   if (zone === undefined) return Object.freeze({ id, weight });
   assertName(`zone of ${id}`, zone);
@@ -55,12 +60,12 @@ export function resolveMember(member: MemberOptions): Member {
 }
 
 /**
- * Returns a member's number of points: `round(vnodes × weight)`, with halves rounded up, and at least one.
+ * Returns a member's number of points: `round(vnodes × weight)`, with halves rounded up, and at least one unless its weight is 0.
  *
  * @throws {RangeError} above {@link MAX_POINTS_PER_MEMBER}
  */
 export function pointCount(member: Member, vnodes: number): number {
-  const count = Math.max(1, Math.round(vnodes * member.weight));
+  const count = member.weight === 0 ? 0 : Math.max(1, Math.round(vnodes * member.weight));
   if (count <= MAX_POINTS_PER_MEMBER) return count;
   throw new RangeError(
     `expected vnodes × weight of ${member.id} to be at most ${MAX_POINTS_PER_MEMBER}, got ${vnodes} × ${member.weight}`,

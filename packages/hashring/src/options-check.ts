@@ -1,52 +1,38 @@
+/** JavaScript does not check the shape of options, and one that is ignored would give a ring other owners than its user expects. */
 import { defaults } from "./parameters.ts";
 
-const optionNames = ["members", "parameters", "hashes"];
+const optionNames = ["members", "parameters", "hashes", "allowCollidingIds"];
 const parameterNames = [...Object.keys(defaults), "shardByHost"];
 
-/**
- * Validates the shape of the options of `createRing`, which JavaScript does not check, and warns of options that have no effect.
- * A misplaced parameter is not applied, because that would move the keys of a ring that is already in use.
- *
- * @throws {TypeError} when the options or their parameters are not an object
- */
+/** @throws {TypeError} when the options of `createRing` or their parameters are not an object, or have an unknown field */
 export function checkOptions(options: unknown): void {
-  assertObject("options", options, optionNames);
+  const misplaced = parameterNames.find((name) => Object.hasOwn(Object(options), name));
+  if (misplaced !== undefined)
+    throw new TypeError(`createRing has no option ${misplaced}: pass it as { parameters: { ${misplaced} } }`);
+  assertOptions("createRing", options, optionNames);
   const { parameters = {} } = options;
-  assertObject("parameters", parameters, parameterNames);
-  for (const name of Object.keys(options)) {
-    if (parameterNames.includes(name)) warn(name, `pass it as { parameters: { ${name} } }`);
-    else if (!optionNames.includes(name)) warn(name, `the options are ${optionNames.join(", ")}`);
-  }
-  for (const name of Object.keys(parameters)) {
-    // Parameters that come from a protobuf message include its `$typeName`.
-    if (!parameterNames.includes(name) && !name.startsWith("$"))
-      warn(`parameters.${name}`, `the parameters are ${parameterNames.join(", ")}`);
-  }
+  assertOptions("createRing", parameters, parameterNames, "parameter");
 }
 
-/** Warns of parameters in a second argument. Other values are allowed, such as the index that `Array.map` passes. */
+/** Refuses parameters in a second argument. Other values are allowed, such as the index that `Array.map` passes. */
 export function checkSecondArgument(value: unknown): void {
   if (typeof value === "object" && value !== null)
-    warn("its second argument", "pass { members, parameters } as the first");
+    throw new TypeError("createRing has no second argument: pass { members, parameters } as the first");
 }
 
-/** Warns once if any member has `vnodes`. Other fields are allowed, because members are often the caller's own records. */
-export function checkMembers(members: readonly object[], caller?: string): void {
-  if (members.some((member) => "vnodes" in member))
-    warn("vnodes of a member", "set its weight, which multiplies parameters.vnodes", caller);
-}
-
-function assertObject(
-  name: string,
+/** @throws {TypeError} when `value` is not an object, or has a field that is not in `names` */
+export function assertOptions(
+  caller: string,
   value: unknown,
-  fields: readonly string[],
+  names: readonly string[],
+  noun = "option",
 ): asserts value is Record<string, unknown> {
-  if (typeof value === "object" && value !== null && !Array.isArray(value)) return;
-  const got = Array.isArray(value) ? "an array" : String(value);
-  throw new TypeError(`expected ${name} to be an object { ${fields.join(", ")} }, got ${got}`);
-}
-
-function warn(name: string, remedy: string, caller = "createRing"): void {
-  // Browsers have no `process`.
-  globalThis.process?.emitWarning?.(`${caller} ignores ${name}: ${remedy}`, { code: "RING_IGNORED_OPTION" });
+  if (typeof value !== "object" || value === null || Array.isArray(value)) {
+    const got = Array.isArray(value) ? "an array" : String(value);
+    throw new TypeError(`expected ${noun}s to be an object { ${names.join(", ")} }, got ${got}`);
+  }
+  // An object that comes from a protobuf message includes its `$typeName`.
+  const unknown = Object.keys(value).find((name) => !names.includes(name) && !name.startsWith("$"));
+  if (unknown !== undefined)
+    throw new TypeError(`${caller} has no ${noun} ${unknown}: its ${noun}s are ${names.join(", ")}`);
 }

@@ -4,12 +4,12 @@
  */
 export interface RingParameters {
   /**
-   * Number of points for a member of weight 1. Default 150; 1 to 10,000. The relative deviation of the members' shares
+   * Number of points for a member of weight 1. Default 150, or 160 with ketama; 1 to 10,000. The relative deviation of the members' shares
    * falls with its square root (about 8 % at 150). Memory use and the time to change the ring grow linearly.
    */
   readonly vnodes: number;
 
-  /** Name of the hash for members and keys: `crc32-fmix32` (default), `crc32`, or a custom one passed in `hashes`. */
+  /** Name of the hash for members and keys: `crc32-fmix32` (default), `crc32`, `murmur3`, `ketama`, or a custom one passed in `hashes`. */
   readonly hash: string;
 
   /** Mixed into each position, so that rings with the same members can differ. Default 0; unsigned 32-bit integer. */

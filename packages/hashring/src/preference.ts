@@ -22,20 +22,21 @@ export class PreferenceWalk {
   readonly #taken: Uint8Array;
   readonly #picksOfZone: Uint16Array;
 
-  constructor(points: Points, members: readonly Member[]) {
+  /** @param placed - those of `members` that have points */
+  constructor(points: Points, members: readonly Member[], placed: readonly Member[]) {
     const { zoneOf, zoneSizes } = numberZones(members);
     this.#points = points;
     this.#zoneOf = zoneOf;
-    this.#reachable = reachableByLimit(zoneSizes);
+    this.#reachable = reachableByLimit(numberZones(placed).zoneSizes);
     this.#taken = new Uint8Array(members.length);
     this.#picksOfZone = new Uint16Array(zoneSizes.length);
-    this.picked = new Uint16Array(members.length);
+    this.picked = new Uint16Array(placed.length);
   }
 
   /**
    * Picks up to `n` members into {@link picked}, starting with point `start`.
    *
-   * @returns the number of picks: `n`, or the number of members if that is smaller
+   * @returns the number of picks: `n`, or the number of members with points if that is smaller
    */
   from(start: number, n: number): number {
     const goal = Math.min(n, this.picked.length);

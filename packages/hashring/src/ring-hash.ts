@@ -1,5 +1,7 @@
 import { signedCrc32 } from "./crc32.ts";
 import { RingError } from "./errors.ts";
+import { ketama } from "./ketama.ts";
+import { signedFmix32, signedMurmur3 } from "./murmur3.ts";
 
 /**
  * A function from keys to positions on the ring, the integers from 0 to 2³² − 1.
@@ -27,24 +29,7 @@ export interface RingHash {
 }
 
 /**
- * The 32-bit finaliser of MurmurHash3: a bijection in which every input bit affects every output bit.
- *
- * @returns an unsigned 32-bit integer
- */
-export function fmix32(value: number): number {
-  return signedFmix32(value) >>> 0;
-}
-
-function signedFmix32(value: number): number {
-  let mixed = value ^ (value >>> 16);
-  mixed = Math.imul(mixed, 0x85ebca6b);
-  mixed ^= mixed >>> 13;
-  mixed = Math.imul(mixed, 0xc2b2ae35);
-  return mixed ^ (mixed >>> 16);
-}
-
-/**
- * The default hash: CRC-32, XOR with the seed, then {@link fmix32}. CRC-32 alone is linear, so similar labels get
+ * The default hash: CRC-32, XOR with the seed, then `fmix32`. CRC-32 alone is linear, so similar labels get
  * correlated positions, which makes the members' shares uneven.
  */
 const mixedCrc32: RingHash = {
@@ -60,15 +45,16 @@ const plainCrc32: RingHash = {
   positionOfCrc32: (crc32, seed) => crc32 ^ seed,
 };
 
-const builtInHashes: readonly RingHash[] = [mixedCrc32, plainCrc32];
+/** A custom hash with one of these names takes precedence, because such names are common, and its ring must keep its owners. */
+const commonHashes: readonly RingHash[] = [{ name: "murmur3", position: signedMurmur3 }, ketama];
 
 /**
- * Finds a hash by its name, built-in ones first.
+ * Finds a hash by its name.
  *
  * @throws {RingError} RING_UNKNOWN_HASH when neither the built-in ones nor `more` have it
  */
 export function ringHashByName(name: string, more: readonly RingHash[] = []): RingHash {
-  const candidates = [...builtInHashes, ...more];
+  const candidates = [mixedCrc32, plainCrc32, ...more, ...commonHashes];
   const found = candidates.find((hash) => hash.name === name);
   if (found) return found;
   const names = candidates.map((hash) => hash.name).join(", ");

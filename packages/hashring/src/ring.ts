@@ -2,11 +2,14 @@ import { assertBucketStart, bucketStartOfHash } from "./bucket.ts";
 import { signedCrc32OfBucket } from "./bucket-crc32.ts";
 import { signedCrc32 } from "./crc32.ts";
 import { RingError } from "./errors.ts";
+import { pickAccepted } from "./filtered-walk.ts";
 import { fingerprintOf } from "./fingerprint.ts";
+import { ketama, ketamaVnodes } from "./ketama.ts";
+import { assertOwnPoints, hasIndependentPoints, layOut, pointCounts } from "./layout.ts";
 import { compareUtf8, type Member, type MemberOptions, pointCount, resolveMember } from "./member.ts";
-import { checkMembers, checkOptions, checkSecondArgument } from "./options-check.ts";
+import { checkOptions, checkSecondArgument } from "./options-check.ts";
 import { assertInteger, MAX_MEMBERS, type RingParameters, resolveParameters } from "./parameters.ts";
-import { assertPointsFit, Points } from "./points.ts";
+import { Points } from "./points.ts";
 import { PreferenceWalk } from "./preference.ts";
 import { type RingHash, ringHashByName } from "./ring-hash.ts";
 import { encodeRing, type RingRecord } from "./serialized-ring.ts";
@@ -21,6 +24,9 @@ export interface RingOptions {
 
   /** Custom hashes that `parameters.hash` may name in addition to the built-in ones. */
   readonly hashes?: readonly RingHash[];
+
+  /** Accepts ids with the same hash, although only the smallest of them then owns keys. It is for a ring that is already in use. */
+  readonly allowCollidingIds?: boolean;
 }
 
 /** A range of the key space whose keys all have the same owners. */
@@ -33,6 +39,13 @@ export interface Arc {
 
   /** Member ids in order of preference. Arcs with equal owners share one frozen array. */
   readonly owners: readonly string[];
+}
+
+/** What a ring passes on to those that are derived from it. */
+interface RingSettings {
+  readonly parameters: RingParameters;
+  readonly hash: RingHash;
+  readonly allowsCollidingIds: boolean;
 }
 
 /** Number of positions on the ring. They run from 0 to KEY_SPACE − 1. */
@@ -56,23 +69,25 @@ export class HashRing {
   readonly parameters: RingParameters;
 
   readonly #hash: RingHash;
+  readonly #allowsCollidingIds: boolean;
   /** The seed as a signed 32-bit integer, which V8 can pass to the hash without allocating. */
   readonly #seed: number;
   readonly #points: Points;
   /** The ids of {@link members}, in the same order. */
   readonly #ids: readonly string[];
+  #placed: readonly Member[] | undefined;
   #walk: PreferenceWalk | undefined;
   #fingerprint: string | undefined;
 
   private constructor(
     members: readonly Member[],
-    parameters: RingParameters,
-    hash: RingHash,
-    points: Points,
+    { parameters, hash, allowsCollidingIds }: RingSettings,
+    points: Points = Points.of(layOut(members, parameters, hash)),
   ) {
     this.members = Object.freeze(members);
     this.parameters = parameters;
     this.#hash = hash;
+    this.#allowsCollidingIds = allowsCollidingIds;
     this.#seed = parameters.seed | 0;
     this.#points = points;
     this.#ids = members.map(({ id }) => id);
@@ -81,19 +96,28 @@ export class HashRing {
   /** See {@link createRing}. */
   static create(options: RingOptions = {}): HashRing {
     checkOptions(options);
-    const { members = [], parameters, hashes } = options;
-    const resolved = resolveParameters(parameters);
+    const { members = [], parameters: given, hashes, allowCollidingIds = false } = options;
+    const resolved = resolveParameters(given);
     const hash = ringHashByName(resolved.hash, hashes);
-    const given = Array.from(members);
-    const sorted = given.map(resolveMember).sort((a, b) => compareUtf8(a.id, b.id));
-    checkMembers(given);
+    const parameters =
+      hash === ketama ? resolveParameters({ ...given, vnodes: ketamaVnodes(given?.vnodes) }) : resolved;
+    const sorted = Array.from(members, resolveMember).sort((a, b) => compareUtf8(a.id, b.id));
     for (let i = 1; i < sorted.length; i++) {
       if (sorted[i]!.id === sorted[i - 1]!.id) throw duplicate(sorted[i]!.id);
     }
     assertMemberCount(sorted.length);
-    assertPointsFit(sorted.reduce((sum, member) => sum + pointCount(member, resolved.vnodes), 0));
-    const points = Points.of(sorted.map((member) => positionsOf(member, resolved, hash)));
-    return new HashRing(sorted, resolved, hash, points);
+    const ring = new HashRing(sorted, { parameters, hash, allowsCollidingIds: allowCollidingIds });
+    for (let i = 0; i < sorted.length; i++) ring.#assertOwnPoints(i);
+    return ring;
+  }
+
+  /** The members that can own keys, in the order of {@link members}. The others have no points, usually because their weight is 0. */
+  get placedMembers(): readonly Member[] {
+    if (this.#placed === undefined) {
+      const counts = pointCounts(this.members, this.parameters, this.#hash);
+      this.#placed = Object.freeze(this.members.filter((_, index) => counts[index]! > 0));
+    }
+    return this.#placed;
   }
 
   /** Number of members. */
@@ -118,20 +142,23 @@ export class HashRing {
 
   /**
    * Returns a ring with `member` added. The only keys that change owner are those that the new member owns. O(points),
-   * because existing points are not sorted again.
+   * because existing points are not sorted again. With ketama, the ring is built again, and other keys may move too.
    *
-   * @throws {RingError} RING_DUPLICATE_MEMBER when the id is taken; to change a weight or a zone, remove and add
+   * @throws {RingError} RING_DUPLICATE_MEMBER when the id is taken; to change a weight or a zone, remove and add. RING_COLLIDING_IDS
+   *   when another id has the same hash
    * @throws {TypeError | RangeError} when a field of the member is not valid
    */
   add(member: MemberOptions): HashRing {
     const resolved = resolveMember(member);
-    checkMembers([member], "add");
     const index = this.#indexOf(resolved.id);
     if (this.members[index]?.id === resolved.id) throw duplicate(resolved.id);
     assertMemberCount(this.size + 1);
-    const positions = positionsOf(resolved, this.parameters, this.#hash).sort();
-    const points = this.#points.withMember(index, positions);
-    return new HashRing(this.members.toSpliced(index, 0, resolved), this.parameters, this.#hash, points);
+    const points = hasIndependentPoints(this.#hash)
+      ? this.#points.withMember(index, layOut([resolved], this.parameters, this.#hash)[0]!.sort())
+      : undefined;
+    const ring = new HashRing(this.members.toSpliced(index, 0, resolved), this.#settings(), points);
+    ring.#assertOwnPoints(index);
+    return ring;
   }
 
   /**
@@ -145,8 +172,10 @@ export class HashRing {
     if (member?.id !== id) {
       throw new RingError("RING_UNKNOWN_MEMBER", `expected the id of a member, got ${JSON.stringify(id)}`);
     }
-    const points = this.#points.withoutMember(index, pointCount(member, this.parameters.vnodes));
-    return new HashRing(this.members.toSpliced(index, 1), this.parameters, this.#hash, points);
+    const points = hasIndependentPoints(this.#hash)
+      ? this.#points.withoutMember(index, pointCount(member, this.parameters.vnodes))
+      : undefined;
+    return new HashRing(this.members.toSpliced(index, 1), this.#settings(), points);
   }
 
   /**
@@ -207,6 +236,29 @@ export class HashRing {
    */
   owners(key: string | Uint8Array, n: number = this.parameters.replicationFactor): string[] {
     return this.#ownersAt(this.#hash.position(key, this.#seed), n);
+  }
+
+  /**
+   * Returns the first member clockwise from a key that `accepts`, or undefined if there is none. The keys of a member that is skipped
+   * spread over the others, and no other key moves.
+   *
+   * @param accepts - is called at most once for each member, in the order of preference
+   * @example
+   * ring.ownerWhere("session:42", (id) => !sick.has(id));
+   */
+  ownerWhere(key: string | Uint8Array, accepts: (id: string) => boolean): string | undefined {
+    return this.ownersWhere(key, accepts, 1)[0];
+  }
+
+  /** Like {@link owners}, among the members that `accepts`; see {@link ownerWhere}. */
+  ownersWhere(
+    key: string | Uint8Array,
+    accepts: (id: string) => boolean,
+    n: number = this.parameters.replicationFactor,
+  ): string[] {
+    assertCopies(n);
+    const start = this.#points.at(this.#hash.position(key, this.#seed));
+    return pickAccepted(this.#points, this.members, this.placedMembers.length, start, n, accepts);
   }
 
   /** Like {@link owners}, for a host's report at a timestamp. It also throws the errors of {@link ownerOf}. */
@@ -276,6 +328,15 @@ export class HashRing {
     return encodeRing(this.#record(), this.fingerprint);
   }
 
+  #settings(): RingSettings {
+    return { parameters: this.parameters, hash: this.#hash, allowsCollidingIds: this.#allowsCollidingIds };
+  }
+
+  #assertOwnPoints(index: number): void {
+    if (!this.#allowsCollidingIds && hasIndependentPoints(this.#hash))
+      assertOwnPoints(index, this.members, this.#points, (label) => this.position(label));
+  }
+
   #record(): RingRecord {
     return { parameters: this.parameters, members: this.members };
   }
@@ -331,7 +392,7 @@ export class HashRing {
   }
 
   #preferenceWalk(): PreferenceWalk {
-    this.#walk ??= new PreferenceWalk(this.#points, this.members);
+    this.#walk ??= new PreferenceWalk(this.#points, this.members, this.placedMembers);
     return this.#walk;
   }
 }
@@ -340,21 +401,14 @@ export class HashRing {
  * Builds a ring in O(points × log points). For later changes, {@link HashRing.add} and {@link HashRing.remove} are cheaper
  * and give the same result.
  *
- * @throws {RingError} RING_DUPLICATE_MEMBER, RING_UNKNOWN_HASH
- * @throws {TypeError} when a field has the wrong type
+ * @throws {RingError} RING_DUPLICATE_MEMBER, RING_COLLIDING_IDS, RING_UNKNOWN_HASH
+ * @throws {TypeError} when a field is unknown, or has the wrong type
  * @throws {RangeError} when a value is out of range, or the ring would exceed 65,536 members or 4,194,304 points
  */
 export function createRing(options?: RingOptions): HashRing;
 export function createRing(options?: RingOptions, misplaced?: unknown): HashRing {
   checkSecondArgument(misplaced);
   return HashRing.create(options);
-}
-
-/** Returns the unsorted positions of a member's points. Point i is at the hash of the label `${id}#${i}`. */
-function positionsOf(member: Member, { vnodes, seed }: RingParameters, hash: RingHash): Uint32Array {
-  const positions = new Uint32Array(pointCount(member, vnodes));
-  for (let i = 0; i < positions.length; i++) positions[i] = hash.position(`${member.id}#${i}`, seed | 0);
-  return positions;
 }
 
 function duplicate(id: string): RingError {

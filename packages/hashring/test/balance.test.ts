@@ -32,6 +32,11 @@ describe("over 1,000 sets of ten realistic node names", () => {
     expect(mixed[p99]).toBeLessThanOrEqual(1.28);
   });
 
+  it("MurmurHash3 meets the same bounds", () => {
+    expect(heaviest(10, "murmur3")[p50]).toBeLessThanOrEqual(1.14);
+    expect(heaviest(10, "murmur3")[p99]).toBeLessThanOrEqual(1.28);
+  });
+
   it("plain CRC-32 does worse, which is why it is not the default", () => {
     expect(heaviest(10, "crc32")[p50]).toBeGreaterThan(mixed[p50]! + 0.1);
   });
@@ -45,7 +50,7 @@ describe("bench/balance.md", () => {
   const checked = rows.filter(({ nodes }) => [3, 10].includes(nodes) || process.env.MON_TEST === "full");
 
   it("has rows for 3, 10 and 100 nodes", () => {
-    expect(rows.map(({ nodes }) => nodes)).toEqual([3, 3, 10, 10, 100, 100]);
+    expect(rows.map(({ nodes }) => nodes)).toEqual([3, 3, 3, 10, 10, 10, 100, 100, 100]);
   });
 
   it.each(checked)("says of $nodes nodes by $hash what is so", ({ nodes, hash, figures }) => {

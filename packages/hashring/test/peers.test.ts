@@ -34,8 +34,8 @@ describe.each([
   { what: "every", ids: ALL_POINTS_IN_COMMON },
   { what: "every, and UTF-16 would order them otherwise,", ids: ORDERED_BY_UTF8 },
 ])("a ring of members with $what position in common", ({ ids }) => {
-  const both = createRing({ members: ids.map((id) => ({ id })) });
-  const alone = createRing({ members: [{ id: ids[0] }] });
+  const both = createRing({ members: ids.map((id) => ({ id })), allowCollidingIds: true });
+  const alone = createRing({ members: [{ id: ids[0] }], allowCollidingIds: true });
 
   it("does have points that collide", () => {
     const oracle = new OracleRing([...both.members], { ...both.parameters });
@@ -47,7 +47,7 @@ describe.each([
       both,
       alone.add({ id: ids[1] }),
       alone.add({ id: ids[1] }).remove(ids[0]).add({ id: ids[0] }),
-      createRing({ members: ids.toReversed().map((id) => ({ id })) }),
+      createRing({ members: ids.toReversed().map((id) => ({ id })), allowCollidingIds: true }),
     ];
     for (const ring of rings) {
       expect(lost((key) => ring.owner(key))).toBe(0);

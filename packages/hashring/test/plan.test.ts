@@ -5,7 +5,7 @@ import { check, key, members, parameters } from "./arbitraries.ts";
 import { coarseHash, type OracleMember, type OracleParameters } from "./oracle.ts";
 
 function build(list: OracleMember[], parameters: Partial<OracleParameters> = {}): HashRing {
-  return createRing({ members: list, parameters, hashes: [coarseHash] });
+  return createRing({ members: list, parameters, hashes: [coarseHash], allowCollidingIds: true });
 }
 
 const three = [{ id: "a" }, { id: "b" }, { id: "c" }];

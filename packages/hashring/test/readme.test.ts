@@ -16,7 +16,7 @@ const rows = new Map(
 
 describe("the README", () => {
   it("has snippets that type-check", async () => {
-    expect(snippets).toHaveLength(2);
+    expect(snippets).toHaveLength(5);
     expect(await snippetTypeErrors(root, snippets)).toBe("");
   });
 

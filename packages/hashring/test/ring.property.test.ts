@@ -6,7 +6,7 @@ import { check, ids, key, member, members, parameters, timestampMs } from "./arb
 import { coarseHash, type OracleMember, type OracleParameters, OracleRing } from "./oracle.ts";
 
 function build(list: OracleMember[], parameters: Partial<OracleParameters> = {}): HashRing {
-  return createRing({ members: list, parameters, hashes: [coarseHash] });
+  return createRing({ members: list, parameters, hashes: [coarseHash], allowCollidingIds: true });
 }
 
 /** Returns every position where the owner may change, and both its neighbours. */

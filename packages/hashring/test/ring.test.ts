@@ -72,7 +72,12 @@ describe("members", () => {
       return 0;
     };
     const counts = new Map<string, number>();
-    createRing({ members, parameters: { hash: "counting" }, hashes: [{ name: "counting", position }] });
+    createRing({
+      members,
+      allowCollidingIds: true,
+      parameters: { hash: "counting" },
+      hashes: [{ name: "counting", position }],
+    });
     expect([...counts]).toEqual([
       ["a", 1],
       ["b", 5],
@@ -100,10 +105,10 @@ describe("members", () => {
     expect(code(() => createRing().remove("a"))).toBe("RING_UNKNOWN_MEMBER");
   });
 
-  it.each([0, -1, Number.NaN, Number.POSITIVE_INFINITY])("cannot weigh %d", (weight) => {
+  it.each([-1, Number.NaN, Number.POSITIVE_INFINITY])("cannot weigh %d", (weight) => {
     expect(() => createRing({ members: [{ id: "a", weight }] })).toThrow(RangeError);
     expect(() => createRing().add({ id: "a", weight })).toThrow(
-      `expected weight of a to be positive and finite, got ${weight}`,
+      `expected weight of a to be finite and at least 0, got ${weight}`,
     );
   });
 
@@ -127,8 +132,23 @@ describe("members", () => {
 });
 
 describe("members whose points collide", () => {
+  it.each(["crc32-fmix32", "crc32"])("are refused with %s, whatever their weights", (hash) => {
+    const [a, b] = [{ id: "plumless", weight: 0.001 }, { id: "buckeroo" }];
+    const others = [{ id: "a" }, { id: "z" }];
+    const parameters = { hash };
+    expect(code(() => createRing({ members: [a, b, ...others], parameters }))).toBe("RING_COLLIDING_IDS");
+    for (const [first, second] of [
+      [a, b],
+      [b, a],
+    ] as const)
+      expect(() => createRing({ members: [first, ...others], parameters }).add(second)).toThrow(
+        `the ids "${first.id}" and "${second.id}" have the same hash`,
+      );
+    expect(createRing({ members: [a, b], parameters: { hash: "murmur3" } }).size).toBe(2);
+  });
+
   it("keep the order of their ids' bytes: the smaller owns, the other stays a holder", () => {
-    const ring = createRing({ members: ALL_POINTS_IN_COMMON.map((id) => ({ id })) });
+    const ring = createRing({ members: ALL_POINTS_IN_COMMON.map((id) => ({ id })), allowCollidingIds: true });
     const [larger, smaller] = ALL_POINTS_IN_COMMON;
     expect(ring.shares()).toEqual(
       new Map([
@@ -143,9 +163,11 @@ describe("members whose points collide", () => {
   it("are ordered by UTF-8, where UTF-16 would have it the other way round", () => {
     const [smaller, larger] = ORDERED_BY_UTF8;
     expect(larger < smaller).toBe(true);
-    expect(createRing({ members: [{ id: larger }, { id: smaller }] }).owner("key")).toBe(smaller);
     expect(
-      createRing({ members: [{ id: larger }] })
+      createRing({ members: [{ id: larger }, { id: smaller }], allowCollidingIds: true }).owner("key"),
+    ).toBe(smaller);
+    expect(
+      createRing({ members: [{ id: larger }], allowCollidingIds: true })
         .add({ id: smaller })
         .owner("key"),
     ).toBe(smaller);
@@ -218,7 +240,12 @@ describe("a hash of the caller's own", () => {
   const length: RingHash = { name: "length", position: (key) => key.length * 2 ** 24 };
 
   it("is used when the parameters name it", () => {
-    const ring = createRing({ members: three, parameters: { hash: "length" }, hashes: [length] });
+    const ring = createRing({
+      members: three,
+      allowCollidingIds: true,
+      parameters: { hash: "length" },
+      hashes: [length],
+    });
     expect(ring.position("abc")).toBe(3 * 2 ** 24);
     expect(ring.positionOfBucket("web-1", 12)).toBe(8 * 2 ** 24);
     expect(ring.add({ id: "d" }).position("abc")).toBe(3 * 2 ** 24);

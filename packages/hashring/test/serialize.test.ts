@@ -39,7 +39,12 @@ describe("a serialized ring", () => {
   it("reads back as the same ring", () => {
     check(
       fc.property(members({ maxLength: 8 }), parameters, (list, parameters) => {
-        const written = createRing({ members: list, parameters, hashes: [coarseHash] });
+        const written = createRing({
+          members: list,
+          parameters,
+          hashes: [coarseHash],
+          allowCollidingIds: true,
+        });
         const read = deserializeRing(written.serialize(), { hashes: [coarseHash] });
         expect(read.serialize()).toBe(written.serialize());
         expect(read.arcs(2)).toEqual(written.arcs(2));

@@ -31,7 +31,7 @@ describe("the vectors in test/fixtures/vectors.json", () => {
   });
 
   it.each(vectors.rings)("ring: $name", ({ members, parameters, fingerprint, points, keys }) => {
-    const ring = createRing({ members, parameters });
+    const ring = createRing({ members, parameters, allowCollidingIds: true });
     expect(ring.fingerprint).toBe(fingerprint);
     for (const { keyHex, text, position, owners } of keys) {
       const key = Buffer.from(keyHex, "hex");

@@ -36,7 +36,7 @@ export function planRemovals(ring: HashRing): RingPlan[] {
 }
 
 function compare(before: HashRing, members: readonly MemberOptions[]): Omit<RingPlan, "kind" | "nodeId"> {
-  const after = createRing({ members, parameters: before.parameters });
+  const after = createRing({ members, parameters: before.parameters, allowCollidingIds: true });
   const received = new Map<string, number>();
   let share = 0;
   for (const { start, end, gained } of plan(before, after)) {

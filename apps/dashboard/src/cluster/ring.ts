@@ -22,6 +22,7 @@ export function ringFromState({ members, parameters }: RingState): HashRing | nu
         replicationFactor,
         shardByHost,
       },
+      allowCollidingIds: true,
     });
     const shares = ring.shares();
     const agrees = members.every(

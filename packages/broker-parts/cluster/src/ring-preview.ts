@@ -24,6 +24,8 @@ export function ringOf({ members, parameters }: RingState): HashRing {
   return createRing({
     members: members.map(({ id, weight, zone }) => ({ id, weight, ...(zone === "" ? {} : { zone }) })),
     parameters,
+    // The members are agreed already, and every broker must be able to build their ring.
+    allowCollidingIds: true,
   });
 }
 

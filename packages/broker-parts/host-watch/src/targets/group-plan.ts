@@ -43,7 +43,7 @@ export class GroupPlan {
 
   constructor(agents: readonly Candidate[], previous: GroupPlan | undefined, nowMs: number) {
     const byId = new Map(agents.map((agent) => [agent.id, agent]));
-    const ring = createRing({ members: agents.map(({ id }) => ({ id })) });
+    const ring = createRing({ members: agents.map(({ id }) => ({ id })), allowCollidingIds: true });
     this.#eligible = (target) =>
       ring
         .owners(target, ring.size)
