@@ -64,6 +64,8 @@ export interface LinkStatus {
 const pathPrefix = "/mon.v1.RaftService/";
 /** How long a request stream may stay open after its response has ended, in milliseconds. */
 const requestGraceMs = 1_000;
+/** The servers that have a transport. */
+const mounted = new WeakSet<Http2Server>();
 
 /**
  * The client and server of `mon.v1.RaftService`: it connects to peers and serves their calls.
@@ -88,6 +90,12 @@ export class ConnectTransport implements Transport {
   /** @throws {RangeError} when an option is out of range */
   constructor(deps: ConnectTransportDeps, options: ConnectTransportOptions = {}) {
     this.#options = resolveOptions(options);
+    const misplaced = Object.keys(this.#options).find((name) => name in deps);
+    if (misplaced !== undefined) {
+      throw new TypeError(
+        `ConnectTransport takes no ${misplaced} in its first argument: move it to the second`,
+      );
+    }
     this.#deps = deps;
     this.#receiver = new RaftReceiver({
       options: this.#options,
@@ -101,8 +109,16 @@ export class ConnectTransport implements Transport {
   /**
    * Serves peers on a server created with {@link serverOptions}, and manages that server's connections (R31). Requests for
    * other paths are left to other listeners, or get a 404 if there are none.
+   *
+   * @throws {RangeError} if the server has a transport already, because both would answer each request
    */
   mount(server: Http2Server): void {
+    if (mounted.has(server)) {
+      throw new RangeError(
+        "the server has a Raft transport already: give each transport a server of its own",
+      );
+    }
+    mounted.add(server);
     const router = createConnectRouter();
     this.routes(router);
     const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));

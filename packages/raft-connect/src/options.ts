@@ -1,3 +1,5 @@
+import { assertOptionNames } from "@mon/raft/internal";
+
 /** Options of a transport. Times are in milliseconds, and sizes are in bytes. */
 export interface ConnectTransportOptions {
   /**
@@ -108,6 +110,7 @@ const ranges: Readonly<Record<keyof ConnectTransportOptions, readonly [number, n
 
 /** Fills in the defaults. @throws {RangeError} naming the option that is out of range, with the value it got */
 export function resolveOptions(options: ConnectTransportOptions = {}): Required<ConnectTransportOptions> {
+  assertOptionNames("ConnectTransport", options, Object.keys(defaults));
   const resolved = { ...defaults, ...options };
   for (const [name, [min, max]] of Object.entries(ranges)) {
     // The cast restores the key type that Object.entries loses.

@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import type { Identity, RaftError } from "@mon/raft";
 import type { HardState, LogPosition, SnapshotMeta } from "@mon/raft/storage";
+import { assertOptionNames } from "@mon/raft/internal";
 import { copyStorage, foundCluster } from "./backup.ts";
 import { Database } from "./database.ts";
 import { FileSnapshotStore } from "./file-snapshot-store.ts";
@@ -43,7 +44,9 @@ export class LevelStorage {
   readonly #shared: SharedDatabase;
 
   /** @throws {RangeError} naming the option that is out of range */
-  constructor({ directory, onDamage = () => {}, options }: LevelStorageDeps) {
+  constructor(deps: LevelStorageDeps) {
+    assertOptionNames("LevelStorage", deps, ["directory", "onDamage", "options"]);
+    const { directory, onDamage = () => {}, options } = deps;
     this.directory = resolve(directory);
     const resolved = resolveOptions(options);
     this.#shared = new SharedDatabase(this.directory, () => Database.open(this.directory, resolved));

@@ -1,3 +1,5 @@
+import { assertOptionNames } from "@mon/raft/internal";
+
 /** Limits of the storage. All sizes in bytes. */
 export interface LevelStorageOptions {
   /**
@@ -42,6 +44,7 @@ const ranges: Readonly<Record<keyof LevelStorageOptions, readonly [number, numbe
 
 /** Fills in the defaults. @throws {RangeError} with the option that is out of range, and its value */
 export function resolveOptions(options: LevelStorageOptions = {}): Required<LevelStorageOptions> {
+  assertOptionNames("LevelStorage", options, Object.keys(defaults));
   const resolved = { ...defaults, ...options };
   for (const [name, [min, max]] of Object.entries(ranges)) {
     // The cast restores the key type that Object.entries loses.

@@ -37,3 +37,11 @@ export function describeValue(value: unknown, expected: "string" | "number" | "b
   const text = typeof value === "string" ? JSON.stringify(value) : String(value);
   return typeof value === expected ? text : `the ${typeof value} ${text}`;
 }
+
+/** @throws {TypeError} if `options` has a field that is not in `names`, which would otherwise have no effect */
+export function assertOptionNames(caller: string, options: object, names: readonly string[]): void {
+  const unknown = Object.keys(options).find((name) => !names.includes(name));
+  if (unknown !== undefined) {
+    throw new TypeError(`${caller} has no option ${unknown}: its options are ${names.join(", ")}`);
+  }
+}

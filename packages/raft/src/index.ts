@@ -35,7 +35,6 @@ export type { RaftNodeState } from "./node/raft-node.ts";
 export { type CallOptions, RaftNode, type RaftNodeConfig } from "./node/raft-node.ts";
 export type { RaftNodeDeps } from "./node/raft-node-deps.ts";
 export {
-  enableSessionExpiry,
   type ResultCodec,
   type SessionOptions,
   type SessionResult,

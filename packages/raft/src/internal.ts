@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export { assertOptionNames } from "./arguments.ts";
 export type { ConfChangeStep } from "./conf-change.ts";
 export { emptyConfState, isJoint, isMember, isVoter, sameConf } from "./conf-state.ts";
 export { type EntryType, type LogIndex, MAX_INDEX, origin } from "./entry.ts";

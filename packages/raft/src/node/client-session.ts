@@ -1,21 +1,21 @@
-import { assertCommand, describeValue } from "../arguments.ts";
+import { assertCommand, assertOptionNames, describeValue } from "../arguments.ts";
 import type { LogIndex } from "../entry.ts";
 import { CommandAttempts, commandAttempts } from "./command-attempts.ts";
-import { encodeSessionCommand, idBytesMax, sessionIdOf } from "./session-command.ts";
+import { encodeSessionCommand, sessionIdOf } from "./session-command.ts";
 
 /** Options of a {@link ClientSession}. */
 export interface ClientSessionOptions {
   /**
    * Returns an index that a member has applied, as recent as possible: `() => node.status().applied`. It is called when a session
-   * opens. Without it, the first command of a session that was evicted is applied again. See `enableSessionExpiry`.
+   * opens, and lets the state machine tell a new session from one that it has evicted.
    */
-  readonly appliedIndex?: () => LogIndex;
+  readonly appliedIndex: () => LogIndex;
 }
 
 /** Numbers the commands of a client, so that each is applied once even if it is proposed several times. Propose one at a time. */
 export class ClientSession {
   readonly clientId: string;
-  readonly #appliedIndex: (() => LogIndex) | undefined;
+  readonly #appliedIndex: () => LogIndex;
   /** The id under which the state machine knows the current session, from its first command on. */
   #id: Uint8Array | undefined;
   #restarts = 0;
@@ -23,17 +23,20 @@ export class ClientSession {
   #lastAttempts: CommandAttempts | undefined;
 
   /**
-   * @param clientId - never reused: take a random one for each run of a client. 1 to 255 bytes of UTF-8, or to 200 with
-   *   `appliedIndex`
+   * @param clientId - never reused: take a random one for each run of a client. 1 to 200 bytes of UTF-8
+   * @throws {TypeError} without `appliedIndex`
    */
-  constructor(clientId: string, { appliedIndex }: ClientSessionOptions = {}) {
-    if (appliedIndex !== undefined && typeof appliedIndex !== "function") {
-      throw new TypeError(`expected appliedIndex to be a function, got ${typeof appliedIndex}`);
+  constructor(clientId: string, options: ClientSessionOptions) {
+    const appliedIndex = options?.appliedIndex;
+    if (typeof appliedIndex !== "function") {
+      throw new TypeError(
+        `expected appliedIndex to be a function, got ${typeof appliedIndex}: pass { appliedIndex: () => node.status().applied }`,
+      );
     }
+    assertOptionNames("ClientSession", options, ["appliedIndex"]);
     const { length } = encoder.encode(clientId);
-    const lengthMax = appliedIndex === undefined ? idBytesMax : 200;
-    if (length === 0 || length > lengthMax) {
-      throw new RangeError(`expected a client id of 1 to ${lengthMax} bytes, got ${length}`);
+    if (length === 0 || length > clientIdBytesMax) {
+      throw new RangeError(`expected a client id of 1 to ${clientIdBytesMax} bytes, got ${length}`);
     }
     this.clientId = clientId;
     this.#appliedIndex = appliedIndex;
@@ -60,19 +63,16 @@ export class ClientSession {
   }
 
   #nextId(): Uint8Array {
-    const since = this.#appliedIndex?.();
-    if (this.#appliedIndex !== undefined && !(Number.isSafeInteger(since) && since! >= 0)) {
+    const since = this.#appliedIndex();
+    if (!Number.isSafeInteger(since) || since < 0) {
       throw new RangeError(
         `expected appliedIndex to return a log index, got ${describeValue(since, "number")}`,
       );
     }
-    const id = encoder.encode(sessionIdOf(this.clientId, this.#restarts, since));
-    if (id.length > idBytesMax) {
-      throw new RangeError("the client id is too long to continue after a refusal: create a new session");
-    }
-    this.#restarts++;
-    return id;
+    return encoder.encode(sessionIdOf(this.clientId, this.#restarts++, since));
   }
 }
 
+/** A session's id has at most 255 bytes, and adds two numbers to the client's. */
+const clientIdBytesMax = 200;
 const encoder = new TextEncoder();

@@ -6,9 +6,9 @@ const configNames = ["id", "clusterId", "bootstrap", ...Object.keys(raftNodeDefa
 const depNames = ["fsm", "log", "stable", "snapshots", "transport", "clock", "random"];
 
 /**
- * Validates the shape of the arguments of `RaftNode`, which JavaScript does not check, and warns of options that have no effect.
+ * Validates the shape of the arguments of `RaftNode`, which JavaScript does not check.
  *
- * @throws {TypeError} when an id or a dependency is missing, or `bootstrap` has no list of voters
+ * @throws {TypeError} when an id or a dependency is missing, `bootstrap` has no list of voters, or an option is unknown or misplaced
  */
 export function checkConstructorArguments(config: object, deps: object | undefined): void {
   for (const name of ["id", "clusterId"]) {
@@ -30,15 +30,16 @@ export function checkConstructorArguments(config: object, deps: object | undefin
   checkFsm(Reflect.get(deps, "fsm"));
   for (const name of Object.keys(config)) {
     if (name === "voters" || name === "learners") {
-      warn(`RaftNode ignores the option ${name}: pass it as { bootstrap: { ${name} } }`);
-    } else if (!configNames.includes(name) && !depNames.includes(name)) {
-      warn(`RaftNode ignores the unknown option ${name}: see RaftNodeOptions for the names`);
+      throw new TypeError(`RaftNode has no option ${name}: pass it as { bootstrap: { ${name} } }`);
+    }
+    if (!configNames.includes(name) && !depNames.includes(name)) {
+      throw new TypeError(`RaftNode has no option ${name}: see RaftNodeOptions for the names`);
     }
   }
   for (const name of configNames.filter((name) => name in deps)) {
     // A caller may pass the same object as both arguments.
     if (Reflect.get(deps, name) === Reflect.get(config, name)) continue;
-    warn(`RaftNode ignores ${name} in its second argument: move it to the first`);
+    throw new TypeError(`RaftNode takes no ${name} in its second argument: move it to the first`);
   }
 }
 
@@ -49,12 +50,9 @@ function checkFsm(fsm: Partial<FSM> | null): void {
   // A node works without these methods until its first snapshot.
   for (const name of ["snapshot", "restore"] as const) {
     if (typeof fsm[name] !== "function") {
-      warn(`fsm has no method ${name}: add it, or snapshots will fail`, "RAFT_INCOMPLETE_FSM");
+      globalThis.process.emitWarning(`fsm has no method ${name}: add it, or snapshots will fail`, {
+        code: "RAFT_INCOMPLETE_FSM",
+      });
     }
   }
-}
-
-/** Emits a process warning about an argument. */
-export function warn(message: string, code = "RAFT_IGNORED_OPTION"): void {
-  globalThis.process.emitWarning(message, { code });
 }

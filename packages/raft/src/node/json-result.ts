@@ -32,3 +32,20 @@ function stringifyTagged(result: unknown): string {
     throw new TypeError("the result cannot be stored as JSON: pass a codec to withSessions", { cause });
   }
 }
+
+/**
+ * Whether {@link parseResult} gives the same data back, apart from fields that are undefined. That is not so for a `Map`, bytes, NaN
+ * or an instance of a class. The result must not be circular.
+ */
+export function survivesJson(result: unknown): boolean {
+  if (typeof result === "number") return Number.isFinite(result);
+  if (typeof result !== "object") return ["string", "boolean", "bigint"].includes(typeof result);
+  if (result === null) return true;
+  if (Array.isArray(result)) return Array.from(result).every(survivesJson);
+  // The plain objects of another realm have another prototype.
+  const prototype: unknown = Object.getPrototypeOf(result);
+  return (
+    (prototype === null || Object.getPrototypeOf(prototype) === null) &&
+    Object.values(result).every((value) => value === undefined || survivesJson(value))
+  );
+}

@@ -58,9 +58,10 @@ export interface RaftNodeOptions
   readonly appendTimeoutMs: number;
 
   /**
-   * Entries between two snapshots. Default 8,192; with 0, only {@link RaftNode.snapshot} takes them.
+   * A fixed number of entries between two snapshots; with 0, only {@link RaftNode.snapshot} takes them. By default a node waits for 8,192
+   * entries or 64 MiB of them, and until they have a half to three quarters of the size of its last snapshot.
    */
-  readonly snapshotEveryEntries: number;
+  readonly snapshotEveryEntries: number | undefined;
 
   /**
    * How often members compare hashes of their state machines, in entries. Default 1,024; 0 for never. Each comparison costs a
@@ -92,7 +93,7 @@ export const raftNodeDefaults: Readonly<RaftNodeOptions> = Object.freeze({
   maxPendingBytes: 64 << 20,
   maxInboxMessages: 8192,
   appendTimeoutMs: 10_000,
-  snapshotEveryEntries: 8192,
+  snapshotEveryEntries: undefined,
   hashEveryEntries: 1024,
 });
 
@@ -117,7 +118,9 @@ export function resolveRaftNodeOptions(input: Partial<RaftNodeOptions>): RaftNod
     }
   }
   for (const name of ["commitDelayMs", "snapshotEveryEntries", "hashEveryEntries"] as const) {
-    if (!Number.isSafeInteger(options[name]) || options[name] < 0) {
+    const value = options[name];
+    if (name === "snapshotEveryEntries" && value === undefined) continue;
+    if (!Number.isSafeInteger(value) || value! < 0) {
       throw new RangeError(
         `expected ${name} to be an integer of at least 0, got ${describeValue(options[name], "number")}`,
       );

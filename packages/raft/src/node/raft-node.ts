@@ -13,7 +13,8 @@ import type { SnapshotMeta } from "../snapshot.ts";
 import type { StableState } from "../stable-store.ts";
 import type { Timer } from "./clock.ts";
 import { commandAttempts } from "./command-attempts.ts";
-import { checkConstructorArguments, warn } from "./constructor-check.ts";
+import { untilCaughtUp } from "./catch-up.ts";
+import { checkConstructorArguments } from "./constructor-check.ts";
 import { Emitter, type RaftNodeEvents } from "./events.ts";
 import { createMetrics, type RaftMetrics } from "./metrics.ts";
 import { type RaftNodeOptions, resolveRaftNodeOptions } from "./options.ts";
@@ -67,7 +68,6 @@ export class RaftNode<Result = unknown> {
   #running: RunningNode<Result> | undefined;
   #starting: Promise<void> | undefined;
   #stopping: Promise<void> | undefined;
-  #hasWarnedOfCallOptions = false;
 
   /**
    * @throws {TypeError} when an option has the wrong type
@@ -260,12 +260,12 @@ export class RaftNode<Result = unknown> {
   }
 
   /**
-   * Makes a learner a voter.
+   * Makes a learner a voter, once it has every entry that was committed before the call. Call it on the leader.
    *
-   * @throws {RaftError} RAFT_CHANGE_REFUSED when it is not a learner in the membership that this node knows, or when
-   *   the majority would need it and it does not respond
+   * @throws {RaftError} RAFT_NOT_LEADER; RAFT_CHANGE_REFUSED when it is not a learner in the membership that this node knows, or
+   *   has not caught up within `proposalTimeoutMs`
    */
-  async promote(id: NodeId, options?: CallOptions): Promise<ConfState> {
+  async promote(id: NodeId, options: CallOptions = {}): Promise<ConfState> {
     const { learners, voters } = this.status().conf;
     if (voters.includes(id)) {
       const reason = (await this.#confirmedConf(options))?.voters.includes(id) ? "unchanged" : undefined;
@@ -276,6 +276,15 @@ export class RaftNode<Result = unknown> {
         reason: "invalid",
       });
     }
+    await untilCaughtUp(id, {
+      ...this.#options,
+      status: () => {
+        this.#assertRunning();
+        return this.status();
+      },
+      clock: this.#deps.clock,
+      signal: this.#signalOf(options),
+    });
     return await this.changeMembership([{ kind: "addVoter", id }], options);
   }
 
@@ -293,25 +302,24 @@ export class RaftNode<Result = unknown> {
     return await this.#assertRunning().snapshot();
   }
 
-  /** Returns the signal of a call, and warns once if a timeout or signal was passed in a form that has no effect. */
+  /** Returns the signal of a call. @throws {TypeError} if a timeout or signal was passed in a form that would have no effect */
   #signalOf(options: CallOptions): AbortSignal | undefined {
     const { signal } = options;
     if (signal && typeof signal.addEventListener !== "function") {
       throw new TypeError(`expected signal to be an AbortSignal, got ${typeName(signal)}`);
     }
-    if (signal || this.#hasWarnedOfCallOptions) return signal;
+    if (signal) return signal;
     if (
       typeof options !== "object" ||
       "aborted" in options ||
       "timeoutMs" in options ||
       "timeout" in options
     ) {
-      this.#hasWarnedOfCallOptions = true;
-      warn(
-        "RaftNode ignores the timeout or signal of a call: pass { signal }, such as { signal: AbortSignal.timeout(ms) }",
+      throw new TypeError(
+        "a call of RaftNode takes its timeout as a signal: pass { signal }, such as { signal: AbortSignal.timeout(ms) }",
       );
     }
-    return signal;
+    return undefined;
   }
 
   #assertRunning(): RunningNode<Result> {

@@ -371,7 +371,7 @@ export class RunningNode<Result> implements TransportHandler {
       this.#divergence.restored(snapshot);
     }
     this.#reads.serve(application.index);
-    this.#snapshots.taker.applied(application.index);
+    this.#snapshots.taker.applied(application);
   }
 
   #appliedConf(entry: Entry, conf: ConfState): void {

@@ -4,9 +4,7 @@
  */
 import type { LogIndex } from "../entry.ts";
 
-export const idBytesMax = 255;
-
-/** The command that turns on the expiry of first commands. Releases before 0.5 ignore it as malformed. */
+/** With this command, the logs of 0.5 turn on the expiry of first commands. */
 export const expiryCommand: Readonly<Uint8Array> = new TextEncoder().encode("\0enable session expiry 1");
 
 /** A decoded command. */
@@ -16,9 +14,17 @@ export interface SessionCommand {
   readonly data: Uint8Array;
 }
 
-/** The index is part of the id, so that releases which do not know it treat the session like any other. */
-export function sessionIdOf(clientId: string, restarts: number, since: LogIndex | undefined): string {
-  return `${clientId}${restarts === 0 ? "" : `\0${restarts}`}${since === undefined ? "" : `\0@${since}`}`;
+/** Precedes the index in the id of a session whose commands turn on the expiry themselves. */
+const expiryMark = "\0!\0@";
+
+/** The mark and the index are part of the id, so that members of 0.5 can apply the commands during a rolling upgrade. */
+export function sessionIdOf(clientId: string, restarts: number, since: LogIndex): string {
+  return `${clientId}${restarts === 0 ? "" : `\0${restarts}`}${expiryMark}${since}`;
+}
+
+/** Whether a session's commands turn on the expiry. Those of earlier releases do not, so their logs replay as before. */
+export function enablesExpiry(id: string): boolean {
+  return id.includes(expiryMark);
 }
 
 /** Returns the index that was applied before a session's first command, if its id has one. */

@@ -1,9 +1,15 @@
-import { describeValue } from "../arguments.ts";
+import { assertOptionNames, describeValue } from "../arguments.ts";
 import type { Entry, LogIndex } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
-import { parseResult, stringifyResult } from "./json-result.ts";
-import { decodeSessionCommand, expiryCommand, type SessionCommand, sinceOf } from "./session-command.ts";
+import { parseResult, stringifyResult, survivesJson } from "./json-result.ts";
+import {
+  decodeSessionCommand,
+  enablesExpiry,
+  expiryCommand,
+  type SessionCommand,
+  sinceOf,
+} from "./session-command.ts";
 
 /** Encodes results of a state machine, which are stored for repeated commands and in snapshots. */
 export interface ResultCodec<Result> {
@@ -18,7 +24,7 @@ export interface SessionOptions<Result> {
    * further commands get `expired`.
    */
   readonly maxSessions?: number;
-  /** Default: JSON with support for bigints. Other values that JSON cannot represent, such as a `Map`, need a codec. */
+  /** Default: JSON with support for bigints. Without a codec, the repeat of another result, such as a `Map`, is `unavailable`. */
   readonly codec?: ResultCodec<Result>;
 }
 
@@ -30,6 +36,8 @@ export type SessionResult<Result> =
       /** Whether the command had been applied before; then this is its first result. */
       readonly repeated: boolean;
     }
+  /** The command was applied before, but JSON could not keep its result. A `codec` keeps it. */
+  | { readonly kind: "unavailable" }
   /**
    * Not applied by this proposal: the session was evicted, skipped a command, or has applied a later one. An earlier proposal of the
    * command may have been applied.
@@ -42,53 +50,53 @@ export type SessionResult<Result> =
  * Makes a state machine apply each command of a `ClientSession` exactly once (§8, thesis §6.3). A proposal
  * whose outcome is unknown can then be repeated.
  *
- * Sessions are part of the state, with its snapshots and hash. The first command of a client opens its session. Without
- * {@link enableSessionExpiry}, it does so again after the session was evicted.
+ * Sessions are part of the state, with its snapshots and hash. The first command of a client opens its session.
  */
 export function withSessions<Result>(
   fsm: FSM<Result>,
   options: SessionOptions<Result> = {},
 ): FSM<SessionResult<Result>> {
-  return new SessionMachine(fsm, options.maxSessions ?? 4096, options.codec ?? json());
+  assertOptionNames("withSessions", options, ["maxSessions", "codec"]);
+  return new SessionMachine(fsm, options.maxSessions ?? 4096, options.codec);
 }
 
-/**
- * Makes the first command of an evicted session expire, instead of being applied again. That holds for each `ClientSession` with
- * `appliedIndex`. The change is part of the log, and a repeat has no effect.
- *
- * Call it only when all members run release 0.5 or newer, and do not downgrade afterwards. An older member would ignore it, and
- * could diverge.
- *
- * @param propose - proposes a command to the state machine of {@link withSessions}: `(command) => node.propose(command)`
- */
-export async function enableSessionExpiry(propose: (command: Uint8Array) => Promise<unknown>): Promise<void> {
-  await propose(expiryCommand.slice());
-}
+/** What the default codec has not kept of a result: that it was undefined, or some of its data. */
+type Loss = "undefined" | "data";
 
-type SessionRow = [id: string, serial: number, resultInBase64: string];
+type SessionRow = [id: string, serial: number, resultInBase64: string, loss?: Loss];
 
 /** The first line of a snapshot. It is a list until expiry is enabled, and releases before 0.5 fail on the other form. */
 type SessionsHeader = SessionRow[] | { readonly floor: LogIndex; readonly sessions: SessionRow[] };
 
+/** The last command of a session. */
 interface Session {
-  serial: number;
+  readonly serial: number;
+  /** Both are set when the batch of the command has been applied. */
   result: Uint8Array;
+  loss: Loss | undefined;
 }
+
+/** What a batch does with an entry. */
+type Decision =
+  | { readonly kind: "expired" | "malformed" }
+  | { readonly kind: "repeat"; readonly session: Session }
+  | { readonly kind: "apply"; readonly session: Session; readonly entry: Entry };
 
 class SessionMachine<Result> implements FSM<SessionResult<Result>> {
   readonly hash?: () => string;
   readonly #fsm: FSM<Result>;
   readonly #maxSessions: number;
   readonly #codec: ResultCodec<Result>;
+  readonly #hasOwnCodec: boolean;
   /** The sessions in least recently used order. */
   #sessions = new Map<string, Session>();
   /**
    * Every evicted session has an index below this one in its id, so an unknown session with such an index may have been open before.
-   * Undefined until expiry is enabled.
+   * Undefined as long as the log has only commands of releases without expiry.
    */
   #floor: LogIndex | undefined;
 
-  constructor(fsm: FSM<Result>, maxSessions: number, codec: ResultCodec<Result>) {
+  constructor(fsm: FSM<Result>, maxSessions: number, codec: ResultCodec<Result> | undefined) {
     if (!Number.isSafeInteger(maxSessions) || maxSessions < 1) {
       throw new RangeError(
         `expected maxSessions to be an integer of at least 1, got ${describeValue(maxSessions, "number")}`,
@@ -96,22 +104,27 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
     }
     this.#fsm = fsm;
     this.#maxSessions = maxSessions;
-    this.#codec = codec;
+    this.#codec = codec ?? json();
+    this.#hasOwnCodec = codec !== undefined;
     if (fsm.hash !== undefined) {
-      this.hash = () => `${fsm.hash!()} ${this.#sessionsText()}`;
+      // Members of 0.5 record no losses, and must get the same hash.
+      this.hash = () => `${fsm.hash!()} ${this.#sessionsText(false)}`;
     }
   }
 
   async apply(entries: readonly Entry[]): Promise<readonly SessionResult<Result>[]> {
-    const results: SessionResult<Result>[] = [];
-    for (const entry of entries) {
-      results.push(await this.#applyOne(entry));
-    }
-    return results;
+    const decisions = entries.map((entry) => this.#decide(entry));
+    const applied = decisions.filter((decision) => decision.kind === "apply");
+    const results = applied.length === 0 ? [] : await this.#fsm.apply(applied.map(({ entry }) => entry));
+    let next = 0;
+    return decisions.map((decision) => {
+      if (decision.kind === "apply") return this.#keep(decision.session, results[next++] as Result);
+      return decision.kind === "repeat" ? this.#repeat(decision.session) : decision;
+    });
   }
 
   async snapshot(): Promise<FsmSnapshot> {
-    const header = encoder.encode(`${this.#sessionsText()}\n`);
+    const header = encoder.encode(`${this.#sessionsText(true)}\n`);
     const inner = await this.#fsm.snapshot();
     return {
       async *chunks() {
@@ -129,21 +142,21 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
     const parsed = JSON.parse(header) as SessionsHeader;
     this.#floor = Array.isArray(parsed) ? undefined : parsed.floor;
     this.#sessions = new Map(
-      (Array.isArray(parsed) ? parsed : parsed.sessions).map(([id, serial, result]) => [
+      (Array.isArray(parsed) ? parsed : parsed.sessions).map(([id, serial, result, loss]) => [
         id,
-        { serial, result: Buffer.from(result, "base64") },
+        { serial, result: Buffer.from(result, "base64"), loss },
       ]),
     );
   }
 
-  async #applyOne(entry: Entry): Promise<SessionResult<Result>> {
+  /** Updates the sessions for an entry. No decision depends on a result, so the state machine can apply a whole batch afterwards. */
+  #decide(entry: Entry): Decision {
     const command = decodeSessionCommand(entry.data);
-    if (command === undefined) {
+    if (command === undefined ? Buffer.compare(entry.data, expiryCommand) === 0 : enablesExpiry(command.id)) {
       // Until the table is full, no session has been evicted.
-      if (Buffer.compare(entry.data, expiryCommand) === 0)
-        this.#floor ??= this.#sessions.size < this.#maxSessions ? 0 : entry.index;
-      return { kind: "malformed" };
+      this.#floor ??= this.#sessions.size < this.#maxSessions ? 0 : entry.index;
     }
+    if (command === undefined) return { kind: "malformed" };
     const { id, serial, data } = command;
     const session = this.#sessions.get(id);
     if (
@@ -153,14 +166,28 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
     ) {
       return { kind: "expired" };
     }
-    if (session?.serial === serial) {
-      return { kind: "applied", result: this.#codec.decode(session.result), repeated: true };
-    }
-    const [result] = await this.#fsm.apply([{ ...entry, data }]);
+    if (session?.serial === serial) return { kind: "repeat", session };
+    const next = { serial, result: noBytes, loss: undefined };
     this.#sessions.delete(id);
-    this.#sessions.set(id, { serial, result: this.#codec.encode(result as Result) });
+    this.#sessions.set(id, next);
     if (this.#sessions.size > this.#maxSessions) this.#evictOldest(entry.index);
-    return { kind: "applied", result: result as Result, repeated: false };
+    return { kind: "apply", session: next, entry: { ...entry, data } };
+  }
+
+  #keep(session: Session, result: Result): SessionResult<Result> {
+    session.result = this.#codec.encode(result);
+    if (!this.#hasOwnCodec && !survivesJson(result))
+      session.loss = result === undefined ? "undefined" : "data";
+    return { kind: "applied", result, repeated: false };
+  }
+
+  #repeat({ result, loss }: Session): SessionResult<Result> {
+    if (loss === "data") return { kind: "unavailable" };
+    return {
+      kind: "applied",
+      result: loss === undefined ? this.#codec.decode(result) : (undefined as Result),
+      repeated: true,
+    };
   }
 
   #opens({ id, serial }: SessionCommand, index: LogIndex): boolean {
@@ -178,10 +205,11 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
       this.#floor = Math.max(this.#floor, since + 1);
   }
 
-  #sessionsText(): string {
-    const sessions = [...this.#sessions].map(
-      ([id, { serial, result }]): SessionRow => [id, serial, Buffer.from(result).toString("base64")],
-    );
+  #sessionsText(withLosses: boolean): string {
+    const sessions = [...this.#sessions].map(([id, { serial, result, loss }]): SessionRow => {
+      const text = Buffer.from(result).toString("base64");
+      return withLosses && loss !== undefined ? [id, serial, text, loss] : [id, serial, text];
+    });
     const header: SessionsHeader = this.#floor === undefined ? sessions : { floor: this.#floor, sessions };
     return JSON.stringify(header);
   }
@@ -226,5 +254,6 @@ function json<Result>(): ResultCodec<Result> {
 }
 
 const NEW_LINE = 10;
+const noBytes = new Uint8Array(0);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

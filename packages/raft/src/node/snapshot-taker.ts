@@ -1,14 +1,15 @@
-import type { LogIndex } from "../entry.ts";
+import type { Application } from "../core/ready.ts";
 import { RaftError } from "../errors.ts";
 import type { FsmSnapshot } from "../fsm.ts";
 import type { SnapshotMeta, SnapshotPoint } from "../snapshot.ts";
 import type { SnapshotStore } from "../snapshot-store.ts";
 import { Deferred } from "./deferred.ts";
+import type { SnapshotPolicy } from "./snapshot-policy.ts";
 
 /** Takes snapshots of this node's state machine, one at a time. Each one serves all requests that arrived before it started. */
 export class SnapshotTaker {
   readonly #snapshots: SnapshotStore;
-  readonly #everyEntries: number;
+  readonly #policy: SnapshotPolicy;
   readonly #signal: AbortSignal;
   #latest: SnapshotMeta | undefined;
   #waiters: Deferred<SnapshotMeta>[] = [];
@@ -16,19 +17,16 @@ export class SnapshotTaker {
   /** Set when the snapshot that is being written has to be dropped. */
   #abandoned: RaftError | undefined;
 
-  /**
-   * @param everyEntries - entries between two snapshots; 0 for never
-   * @param signal - cancels a snapshot
-   */
+  /** @param signal - cancels a snapshot */
   constructor(
     snapshots: SnapshotStore,
     latest: SnapshotMeta | undefined,
-    everyEntries: number,
+    policy: SnapshotPolicy,
     signal: AbortSignal,
   ) {
     this.#snapshots = snapshots;
     this.#latest = latest;
-    this.#everyEntries = everyEntries;
+    this.#policy = policy;
     this.#signal = signal;
   }
 
@@ -54,10 +52,15 @@ export class SnapshotTaker {
     this.#latest = meta;
   }
 
-  /** Requests a snapshot when enough entries were applied since the last one. */
-  applied(index: LogIndex): void {
-    const since = index - (this.#latest?.index ?? 0);
-    if (this.#everyEntries > 0 && since >= this.#everyEntries && !this.#busy && this.#waiters.length === 0) {
+  /** Requests a snapshot when one is due. */
+  applied(application: Application): void {
+    this.#policy.applied(application);
+    const { index = 0, sizeBytes = 0 } = this.#latest ?? {};
+    if (
+      this.#policy.isDue(application.index - index, sizeBytes) &&
+      !this.#busy &&
+      this.#waiters.length === 0
+    ) {
       this.request().catch(() => {
         // The caller of `take` reports the error, and later entries cause the next request.
       });
@@ -76,6 +79,7 @@ export class SnapshotTaker {
     this.#waiters = [];
     this.#busy = true;
     this.#abandoned = undefined;
+    this.#policy.reset();
     try {
       const before = this.#latest;
       const meta =

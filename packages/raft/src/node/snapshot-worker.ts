@@ -2,6 +2,7 @@ import type { LogIndex } from "../entry.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
 import type { Applier } from "./applier.ts";
 import type { Engine } from "./engine.ts";
+import { SnapshotPolicy } from "./snapshot-policy.ts";
 import { SnapshotTaker } from "./snapshot-taker.ts";
 import type { StateMachine } from "./state-machine.ts";
 
@@ -23,7 +24,8 @@ export class SnapshotWorker<Result> {
     this.#machine = machine;
     this.#applier = applier;
     const { deps, options, signal } = engine;
-    this.taker = new SnapshotTaker(deps.snapshots, latest, options.snapshotEveryEntries, signal);
+    const policy = new SnapshotPolicy(engine.raw.status().id, options.snapshotEveryEntries);
+    this.taker = new SnapshotTaker(deps.snapshots, latest, policy, signal);
   }
 
   /** Starts a requested snapshot once no entries are being applied, so that the state machine's state is that of the last applied index. */

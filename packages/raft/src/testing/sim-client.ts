@@ -1,7 +1,7 @@
 import { RaftError } from "../errors.ts";
 import type { FSM } from "../fsm.ts";
 import { ClientSession } from "../node/client-session.ts";
-import { decodeSessionCommand, expiryCommand } from "../node/session-command.ts";
+import { decodeSessionCommand, encodeSessionCommand } from "../node/session-command.ts";
 import type { SessionResult } from "../node/sessions.ts";
 import type { Referee } from "./referee/referee.ts";
 import { hold } from "./referee/violation.ts";
@@ -19,7 +19,7 @@ export interface SimClientDeps {
   readonly workload: SimulationWorkload<FSM>;
   readonly thinkMsMean: number;
   readonly queryRate: number;
-  /** Whether sessions are evicted. The client then enables their expiry first, and often opens a new one. */
+  /** Whether sessions are evicted. The client then often opens a new one. */
   readonly evicts: boolean;
 }
 
@@ -44,7 +44,7 @@ export class SimClient {
   readonly #id: string;
   #session: ClientSession | undefined;
   #sessionCount = 0;
-  #mustEnableExpiry: boolean;
+  #serial = 0;
   #call: Call | undefined;
   /** The current attempt number. Responses to earlier attempts are ignored. */
   #attempt = 0;
@@ -53,7 +53,6 @@ export class SimClient {
   constructor(id: string, deps: SimClientDeps) {
     this.#deps = deps;
     this.#id = id;
-    this.#mustEnableExpiry = deps.evicts;
   }
 
   /** Whether it waits for an answer. */
@@ -84,25 +83,24 @@ export class SimClient {
   #next(): Call {
     const { loop, queryRate, random, workload } = this.#deps;
     const calledAt = loop.now;
-    if (this.#mustEnableExpiry)
-      return { kind: "command", input: expiryCommand, bytes: expiryCommand.slice(), calledAt };
     if (random.chance(queryRate)) {
       const query = workload.query?.(random) ?? { input: undefined, run: () => undefined };
       return { kind: "query", query, calledAt };
     }
     const input = workload.command(random);
-    return { kind: "command", input, bytes: this.#sessionOfNext().command(input), calledAt };
+    return { kind: "command", input, bytes: this.#encode(input), calledAt };
   }
 
-  #sessionOfNext(): ClientSession {
+  /** Without evictions, the session has a plain id, as in the logs of releases before 0.6. */
+  #encode(input: Uint8Array): Uint8Array {
     const { evicts, hosts, random } = this.#deps;
-    if (!evicts) this.#session ??= new ClientSession(this.#id);
-    else if (this.#session === undefined || random.chance(0.5)) {
+    if (!evicts) return encodeSessionCommand(new TextEncoder().encode(this.#id), ++this.#serial, input);
+    if (this.#session === undefined || random.chance(0.5)) {
       const appliedIndex = (): number =>
         random.pick(hosts.filter(({ used }) => used)).node?.status().applied ?? 0;
       this.#session = new ClientSession(`${this.#id}.${++this.#sessionCount}`, { appliedIndex });
     }
-    return this.#session;
+    return this.#session.command(input);
   }
 
   #try(): void {
@@ -167,29 +165,27 @@ export class SimClient {
 
   #told(call: Call & { kind: "command" }, result: SessionResult<unknown>): void {
     const { evicts, loop, referee } = this.#deps;
-    const command = decodeSessionCommand(call.bytes);
-    if (command === undefined) this.#mustEnableExpiry = false;
-    else {
-      const request = requestName(command.id, command.serial);
-      const returnedAt = loop.now;
-      if (result.kind !== "applied") this.#session = undefined;
-      // The referee learns the request's index only at the end of this step.
-      referee.later(() => {
-        hold(
-          result.kind === "applied" || (evicts && result.kind === "expired"),
-          "each request once",
-          () => `${request} was not applied: ${result.kind}`,
-        );
-        const revision = referee.machines.indexOf(request);
-        // An expired command may have taken effect before, and the history of the workload must then have it.
-        const first = (result.kind === "applied" ? result : referee.machines.resultOf(request)) as
-          | SessionResult<unknown>
-          | undefined;
-        if (first?.kind !== "applied") return;
-        const { calledAt, input } = call;
-        this.calls.push({ kind: "command", input, output: first.result, calledAt, returnedAt, revision });
-      });
-    }
+    const command = decodeSessionCommand(call.bytes)!;
+    const request = requestName(command.id, command.serial);
+    const returnedAt = loop.now;
+    const isApplied = result.kind === "applied" || result.kind === "unavailable";
+    if (!isApplied) this.#session = undefined;
+    // The referee learns the request's index only at the end of this step.
+    referee.later(() => {
+      hold(
+        isApplied || (evicts && result.kind === "expired"),
+        "each request once",
+        () => `${request} was not applied: ${result.kind}`,
+      );
+      const revision = referee.machines.indexOf(request);
+      // An expired command may have taken effect before, and the history of the workload must then have it.
+      const first = (result.kind === "applied" ? result : referee.machines.resultOf(request)) as
+        | SessionResult<unknown>
+        | undefined;
+      if (first?.kind !== "applied") return;
+      const { calledAt, input } = call;
+      this.calls.push({ kind: "command", input, output: first.result, calledAt, returnedAt, revision });
+    });
     this.#done(undefined);
   }
 

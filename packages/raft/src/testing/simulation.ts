@@ -3,9 +3,8 @@ import { bootstrapBatch } from "../core/bootstrap.ts";
 import type { Status } from "../core/status.ts";
 import type { NodeId } from "../entry.ts";
 import type { FSM } from "../fsm.ts";
-import { ClientSession } from "../node/client-session.ts";
 import { raftNodeDefaults } from "../node/options.ts";
-import { decodeSessionCommand } from "../node/session-command.ts";
+import { decodeSessionCommand, encodeSessionCommand } from "../node/session-command.ts";
 import { type SessionResult, withSessions } from "../node/sessions.ts";
 import { drawFaults, type Fault } from "./fault.ts";
 import { FaultInjector } from "./fault-injector.ts";
@@ -389,7 +388,7 @@ class Simulation {
   #proposal(): () => boolean {
     const random = new SeededRandom(this.#seed, "/last");
     const input = this.#workload.command(random);
-    const command = new ClientSession("last").command(input);
+    const command = encodeSessionCommand(new TextEncoder().encode("last"), 1, input);
     const calledAt = this.#loop.now;
     let done = false;
     let asked: SimProcess | undefined;

@@ -9,7 +9,7 @@ describe("a change that would lose the majority is refused, and the cluster stil
     const leader = await trio.start();
     await trio.run(leader.propose(bytes("before")));
     await trio.run(leader.addLearner("b"));
-    await expect(trio.run(leader.promote("b"))).rejects.toMatchObject({
+    await expect(trio.run(leader.addVoter("b"))).rejects.toMatchObject({
       ...refused,
       message: expect.stringContaining("[b] did not respond"),
     });

@@ -211,6 +211,23 @@ describe("a node", () => {
     await trio.run(leader.propose(bytes("x")));
   });
 
+  it("promotes a learner only once it has caught up", async () => {
+    await using trio = new Trio();
+    const leader = await trio.start();
+    await trio.run(leader.addLearner("d"));
+    await expect(trio.run(leader.promote("d"))).rejects.toMatchObject({
+      code: "RAFT_CHANGE_REFUSED",
+      message: expect.stringMatching(/^the learner d has 0 of \d+ entries/),
+    });
+    await expect(trio.run(trio.get(trio.others(leader.id)[0]!).promote("d"))).rejects.toMatchObject({
+      code: "RAFT_NOT_LEADER",
+      leaderId: leader.id,
+    });
+    const promoting = leader.promote("d");
+    await trio.make("d", { bootstrap: undefined }).start();
+    expect((await trio.run(promoting)).voters).toEqual(["a", "b", "c", "d"]);
+  });
+
   it("grows, promotes and shrinks its cluster while it works", async () => {
     await using trio = new Trio();
     const leader = await trio.start();

@@ -1,5 +1,5 @@
 import { runInNewContext } from "node:vm";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, vi } from "vitest";
 import { ClientSession, FsmParts, RaftNode } from "../../src/index.ts";
 import { bytes, Trio } from "./trio.ts";
 
@@ -8,7 +8,9 @@ it.each([["text"], [undefined], [null], [[1]], [new ArrayBuffer(1)], [new Uint16
   async (data) => {
     await using trio = new Trio();
     await trio.start();
-    expect(() => new ClientSession("c").command(data as never)).toThrow("to be a Uint8Array");
+    expect(() => new ClientSession("c", { appliedIndex: () => 0 }).command(data as never)).toThrow(
+      "to be a Uint8Array",
+    );
     expect(() => FsmParts.command(0, data as never)).toThrow("to be a Uint8Array");
     for (const node of trio.nodes.values()) {
       await expect(node.propose(data as never)).rejects.toThrow(TypeError);
@@ -43,29 +45,23 @@ it("names what the arguments of the constructor lack", () => {
   expect(() => new RaftNode({ id: "a", clusterId: "c" }, { fsm: {} } as never)).toThrow("lacks log, stable");
 });
 
-it("warns of misplaced and unknown options", () => {
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  new Trio().make("a", { tickMs: 50, voters: ["a"], electionTimeout: 5 } as never);
-  expect(warn.mock.calls.map(([message]) => message)).toEqual([
-    expect.stringContaining("{ bootstrap: { voters } }"),
-    expect.stringContaining("unknown option electionTimeout"),
-  ]);
+it("refuses misplaced and unknown options", () => {
+  expect(() => new Trio().make("a", { voters: ["a"] } as never)).toThrow("{ bootstrap: { voters } }");
+  expect(() => new Trio().make("a", { electionTimeout: 5 } as never)).toThrow(
+    "has no option electionTimeout",
+  );
 });
 
 it.each([[200], [{ timeoutMs: 200 }], [new AbortController().signal]])(
-  "warns once of the call options %o",
+  "refuses the call options %o",
   async (options) => {
-    using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     await using trio = new Trio({}, ["a"]);
     const leader = await trio.start();
-    await leader.waitForLeader();
     await leader.waitForLeader({ signal: new AbortController().signal });
-    expect(warn).not.toHaveBeenCalled();
-    await leader.waitForLeader(options as never);
-    expect(warn.mock.lastCall?.[0]).toContain("{ signal: AbortSignal.timeout(ms) }");
-    await trio.run(leader.propose(bytes("x"), options as never));
-    expect(warn).toHaveBeenCalledOnce();
+    await expect(leader.waitForLeader(options as never)).rejects.toThrow(
+      "{ signal: AbortSignal.timeout(ms) }",
+    );
+    await expect(leader.propose(bytes("x"), options as never)).rejects.toThrow(TypeError);
   },
 );
 
@@ -92,9 +88,8 @@ it("checks the state machine, and options among the dependencies", () => {
     random: {},
   };
   expect(() => new RaftNode(config, deps as never)).toThrow("expected fsm.apply");
-  new RaftNode(config, { ...deps, tickMs: 3, fsm: { apply() {}, snapshot() {} } } as never);
-  expect(warn.mock.calls.map(([message]) => message)).toEqual([
-    expect.stringContaining("no method restore"),
-    expect.stringContaining("tickMs in its second argument"),
-  ]);
+  expect(
+    () => new RaftNode(config, { ...deps, tickMs: 3, fsm: { apply() {}, snapshot() {} } } as never),
+  ).toThrow("tickMs in its second argument");
+  expect(warn.mock.calls.map(([message]) => message)).toEqual([expect.stringContaining("no method restore")]);
 });

@@ -57,7 +57,10 @@ describe("a simulated cluster", () => {
     const withoutExpiry: SimulationOptions["wrapFsm"] = (fsm) => ({
       apply: (entries) =>
         fsm.apply(
-          entries.map((entry) => (entry.data[0] === 0 ? { ...entry, data: new Uint8Array() } : entry)),
+          entries.map((entry) => {
+            const unmarked = Buffer.from(entry.data).toString("latin1").replace("\0!\0@", "\0?\0@");
+            return { ...entry, data: Buffer.from(unmarked, "latin1") };
+          }),
         ),
       snapshot: () => fsm.snapshot(),
       restore: (chunks) => fsm.restore(chunks),

@@ -1,0 +1,50 @@
+import type { Application } from "../core/ready.ts";
+import type { NodeId } from "../entry.ts";
+
+/** Without a fixed number of entries, a snapshot waits for this many, or for this many bytes of them. */
+const logMin = { entries: 8192, bytes: 64 << 20 } as const;
+/** It also waits until the log since the last one has this share of its size, so snapshots write at most twice what the log does. */
+const logShare = { min: 1 / 2, max: 3 / 4 } as const;
+/** What an entry takes in a log beside its data. */
+const entryBytes = 32;
+
+/** Decides when a node takes its next snapshot. */
+export class SnapshotPolicy {
+  readonly #everyEntries: number | undefined;
+  readonly #logShare: number;
+  /** The size of the entries that were applied since the last snapshot began. */
+  #bytes = 0;
+
+  /**
+   * @param id - selects the node's share, so that the members of a cluster do not all write a large snapshot at once
+   * @param everyEntries - a fixed number of entries between two snapshots; 0 for never
+   */
+  constructor(id: NodeId, everyEntries: number | undefined) {
+    this.#everyEntries = everyEntries;
+    this.#logShare = logShare.min + (logShare.max - logShare.min) * fractionOf(id);
+  }
+
+  applied({ entries }: Application): void {
+    if (entries === undefined) this.reset();
+    else for (const { data } of entries) this.#bytes += entryBytes + data.length;
+  }
+
+  /** Call it when a snapshot begins. */
+  reset(): void {
+    this.#bytes = 0;
+  }
+
+  /** @param entries - the number of entries since the last snapshot, whose size is `lastBytes` */
+  isDue(entries: number, lastBytes: number): boolean {
+    if (this.#everyEntries !== undefined) return this.#everyEntries > 0 && entries >= this.#everyEntries;
+    const isLong = entries >= logMin.entries || this.#bytes >= logMin.bytes;
+    return isLong && this.#bytes >= this.#logShare * lastBytes;
+  }
+}
+
+/** Returns a number from 0 to 1. Ids that differ only in their last character get distant ones, by Fibonacci hashing. */
+function fractionOf(id: NodeId): number {
+  let hash = 0;
+  for (let i = 0; i < id.length; i++) hash = Math.imul(hash + id.charCodeAt(i), 0x9e3779b1);
+  return (hash >>> 0) / 2 ** 32;
+}
