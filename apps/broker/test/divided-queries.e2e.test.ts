@@ -180,7 +180,7 @@ describe.each(["embedded", "redis"])("three brokers with the store %s", (store) 
   });
 
   it.runIf(store === "embedded")(
-    "list and count many series as a standalone broker does, also while one is dead",
+    "list, count and read many series as a standalone broker does, also while one is dead",
     async () => {
       const podsOf = (first: number, count: number) =>
         Array.from(
@@ -195,17 +195,21 @@ describe.each(["embedded", "redis"])("three brokers with the store %s", (store) 
           JSON.parse(await (await fetch(`${httpUrl}/${path}`, init)).text());
         const isOfPods = ({ name }: { name: string }) => name.startsWith("pod_");
         const call = { method: "POST", headers: { "content-type": "application/json" }, body: "{}" };
+        const body = JSON.stringify({ startMs: endMs, endMs: endMs + 1, selector: '{pod=~".+"}' });
+        const changes = await get("mon.v1.ChangeService/FindChanges", { ...call, body });
         const { largest } = (await get("mon.v1.UsageService/GetUsage", call)).metrics;
         return [
           (await query.listMetrics({})).metrics.filter(isOfPods),
           (await get("api/v1/status/tsdb")).data.seriesCountByMetricName.filter(isOfPods),
           largest.filter(isOfPods).map(({ name, series }: Record<string, unknown>) => [name, series]),
+          [changes.seriesExamined],
         ];
       };
       const writeAndCompare = async (series: SentSeries[]) => {
         await Promise.all([alone, cluster.broker("a")].map((broker) => write(broker, series)));
         const expected = await countsOf(alone);
-        expect(expected.map(({ length }) => length)).toEqual([7, 7, 7]);
+        expect(expected.map(({ length }) => length)).toEqual([7, 7, 7, 1]);
+        expect(expected[3][0]).toBeGreaterThanOrEqual(48_000);
         expect(await countsOf(cluster.broker("c"))).toEqual(expected);
       };
       await writeAndCompare(podsOf(0, 48_000));
