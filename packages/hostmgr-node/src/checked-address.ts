@@ -16,7 +16,7 @@ export interface AddressPolicy {
    * allowed except loopback, link-local and other special ones.
    */
   readonly ranges?: readonly string[] | undefined;
-  /** Default: {@link systemResolver}. */
+  /** Default: `systemResolver`. */
   readonly resolver?: Resolver | undefined;
 }
 

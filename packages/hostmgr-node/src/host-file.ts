@@ -10,7 +10,7 @@ import { type HostFileReading, hostFileProblemText, readHostFile } from "./host-
 /** The file, and the callbacks. */
 export interface HostFileOptions {
   /**
-   * The path of the file: JSON of at most 16 MiB, or YAML, which is slower to parse, of at most 1 MiB. See {@link readHostFile}.
+   * The path of the file: JSON of at most 16 MiB, or YAML, which is slower to parse, of at most 1 MiB. See `readHostFile`.
    */
   readonly file: string;
   /** Refuses addresses that may not be connected to; their hosts are skipped. */

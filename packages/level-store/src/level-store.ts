@@ -39,7 +39,7 @@ export interface LevelStoreDeps {
 }
 
 /**
- * A {@link MetricStore} in a directory, for one machine: what is written goes to a journal, in group-committed, synced
+ * A `MetricStore` in a directory, for one machine: what is written goes to a journal, in group-committed, synced
  * records, and from there to segment files, which are sorted by series. Everything has a checksum and a sequence number, so that what is lost or
  * damaged is noticed (R12).
  *

@@ -7,7 +7,7 @@ import type { SeriesSamples } from "./source.ts";
  * Merges the pieces of one series, which have equal labels. Where pieces have the same timestamp, the value that a store would keep
  * wins (R4). O(samples) when the pieces follow each other in time, and O(samples × log pieces) otherwise.
  *
- * @param pieces - at least one; those that were reduced must not {@link overlap}
+ * @param pieces - at least one; those that were reduced must not `overlap`
  */
 export function mergeSeries(pieces: readonly SeriesSamples[]): SeriesSamples {
   if (pieces.length === 1) return pieces[0]!;

@@ -1,6 +1,6 @@
 import type { NodeId } from "./entry.ts";
 
-/** The code of a {@link RaftError}. Codes are stable: switch on them, never on the message. The README explains each. */
+/** The code of a `RaftError`. Codes are stable: switch on them, never on the message. The README explains each. */
 export type RaftErrorCode =
   // Refused; nothing was appended.
   | "RAFT_NOT_LEADER"

@@ -44,7 +44,7 @@ export interface LogBatch {
  * One node uses a store at a time, and calls `open` first and once. `append`, `compact` and `entries` may run concurrently, but
  * only one `append` and one `compact`.
  *
- * Every method fails with a {@link RaftError}. After a failed `append` or `compact` the store refuses every write until it is
+ * Every method fails with a `RaftError`. After a failed `append` or `compact` the store refuses every write until it is
  * opened again: the content of the disk is unknown then, and another write could hide the damage (a failed fsync is never
  * retried).
  */

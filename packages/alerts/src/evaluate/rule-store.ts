@@ -24,7 +24,7 @@ export interface RuleAnswer {
 /** The storage that rules query and write to. */
 export interface RuleStore extends Pick<SeriesSource, "select"> {
   /**
-   * Evaluates an instant query. Implementations can use {@link queryVector}.
+   * Evaluates an instant query. Implementations can use `queryVector`.
    *
    * @param parsed - the option of that name, which saves parsing the query; it may be ignored
    */

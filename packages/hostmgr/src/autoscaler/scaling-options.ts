@@ -1,4 +1,4 @@
-/** Targets and limits of an autoscaler. All fields have defaults, see {@link defaultScalingOptions}. */
+/** Targets and limits of an autoscaler. All fields have defaults, see `defaultScalingOptions`. */
 export interface ScalingOptions {
   /** The minimum number of brokers. Default 3. Removals also stop at the replication factor and the number of voters. */
   readonly minBrokers: number;

@@ -51,7 +51,7 @@ export interface ScriptCheck extends CheckBase {
   readonly args: readonly string[];
 }
 
-/** A check of a host. Heartbeats are not checks: hosts send them, and {@link verdictOn} evaluates them. */
+/** A check of a host. Heartbeats are not checks: hosts send them, and `verdictOn` evaluates them. */
 export type CheckSpec = TcpCheck | HttpCheck | GrpcCheck | ScriptCheck;
 
 /** A check as it is configured, without the fields that have defaults. */

@@ -9,7 +9,7 @@ export interface AddressSpaceOptions {
   readonly ranges: readonly string[];
   /** Ranges to leave out. */
   readonly excludes?: readonly string[];
-  /** Allows more than {@link addressesMax} addresses. Default false. */
+  /** Allows more than `addressesMax` addresses. Default false. */
   readonly allowLarge?: boolean;
   /** The seed of the order. */
   readonly seed: number;

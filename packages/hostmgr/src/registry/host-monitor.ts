@@ -63,7 +63,7 @@ const loopLagMsMax = 200;
  * records that all brokers need. For the hosts of other brokers, it has only the replicated records.
  *
  * The {@link HostRegistry} holds the hosts, the `ReportTracker` finds those that are overdue, `decideDown` decides whether a failing
- * host is down or only suspect, and the {@link HostWriter} replicates their records.
+ * host is down or only suspect, and the `HostWriter` replicates their records.
  *
  * created → running → stopped.
  */
@@ -480,12 +480,12 @@ export class HostMonitor {
     return this.#registry.keyAt(address);
   }
 
-  /** One page of all hosts; see {@link pageOf}. */
+  /** One page of all hosts; see `pageOf`. */
   page(query: HostQuery = {}): HostPage {
     return pageOf(this.#registry.hosts, query);
   }
 
-  /** Subscribes to transitions of all hosts; see {@link TransitionFeed.watch}. */
+  /** Subscribes to transitions of all hosts; see `TransitionFeed.watch`. */
   watch(options: WatchOptions = {}): AsyncIterableIterator<FeedItem> {
     return this.#feed.watch(options);
   }

@@ -20,7 +20,7 @@ export interface HostRecord {
   readonly reason: string;
   /** Whether the host sends heartbeats. Only then do missing heartbeats count as a failure. */
   readonly isBeating: boolean;
-  /** Whether its state changes too often to be replicated, see {@link FlapDamping}. */
+  /** Whether its state changes too often to be replicated, see `FlapDamping`. */
   readonly isFlapping: boolean;
   readonly maintenance: Maintenance | undefined;
 }

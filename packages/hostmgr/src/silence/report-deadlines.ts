@@ -17,7 +17,7 @@ export interface Reporting {
   readonly lastMs: number;
   /** The usual time between two reports; undefined while it is not known. */
   readonly intervalMs: number | undefined;
-  /** How far the host's clock is behind. It is set only if that is more than {@link freshMs}. */
+  /** How far the host's clock is behind. It is set only if that is more than `freshMs`. */
   readonly behindMs?: number;
 }
 

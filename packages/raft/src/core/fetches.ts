@@ -3,7 +3,7 @@ import type { Progress } from "./tracker/progress.ts";
 
 /** A request for entries from the log store. */
 export interface LogFetch {
-  /** The id of the request in {@link RawNode.fetched}. */
+  /** The id of the request in `RawNode.fetched`. */
   readonly id: number;
   readonly from: LogIndex;
   /** Exclusive. */

@@ -2,7 +2,7 @@ import { describeValue } from "../arguments.ts";
 import type { NodeId } from "../entry.ts";
 import type { Random } from "../random.ts";
 
-/** Options of a {@link RawNode}. Plain data except the random source. */
+/** Options of a `RawNode`. Plain data except the random source. */
 export interface RawNodeOptions {
   /** The id of this node. */
   readonly id: NodeId;
@@ -73,7 +73,7 @@ export interface RawNodeOptions {
   readonly trailingEntries: number;
 }
 
-/** The defaults of a {@link RawNode}. */
+/** The defaults of a `RawNode`. */
 export const rawNodeDefaults: Readonly<Omit<RawNodeOptions, "id" | "random">> = Object.freeze({
   electionTicks: 10,
   heartbeatTicks: 1,

@@ -16,9 +16,9 @@ import { Raft } from "./raft.ts";
 import type { Application, Ready, SoftState } from "./ready.ts";
 import type { ProgressStatus, Status } from "./status.ts";
 
-/** The initial state of a {@link RawNode}. */
+/** The initial state of a `RawNode`. */
 export interface RawNodeState {
-  /** From {@link LogStore.open}. */
+  /** From `LogStore.open`. */
   readonly log: LogState;
   /** The newest snapshot in the store. Its index must be at least that of the log's base. */
   readonly snapshot?: SnapshotMeta | undefined;
@@ -296,7 +296,7 @@ export class RawNode {
   /**
    * Reports that a snapshot of this node is durable, and compacts the log before it except the trailing entries.
    *
-   * @returns the position for {@link LogStore.compact}; undefined when there is nothing to compact
+   * @returns the position for `LogStore.compact`; undefined when there is nothing to compact
    */
   snapshotSaved(snapshot: SnapshotMeta): LogPosition | undefined {
     const raft = this.#raft;

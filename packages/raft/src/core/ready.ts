@@ -20,7 +20,7 @@ export type Application =
       /** Contiguous entries of any type, which are committed and durable on this node. */
       readonly entries: readonly Entry[];
       readonly snapshot?: undefined;
-      /** The last index of `entries`, for {@link RawNode.applied}. */
+      /** The last index of `entries`, for `RawNode.applied`. */
       readonly index: LogIndex;
     }
   | {
@@ -31,7 +31,7 @@ export type Application =
     };
 
 /**
- * The operations that a {@link RawNode} requests. They are independent: perform them in any order or concurrently. In particular
+ * The operations that a `RawNode` requests. They are independent: perform them in any order or concurrently. In particular
  * messages never wait for the append of the same `Ready`.
  */
 export interface Ready {
@@ -40,13 +40,13 @@ export interface Ready {
   /** Messages to send to their `to`. The state that they depend on is durable. */
   readonly messages: readonly Message[];
   /**
-   * A batch to pass to {@link LogStore.append}. Then call {@link RawNode.appended}; no further batch is returned until
+   * A batch to pass to `LogStore.append`. Then call `RawNode.appended`; no further batch is returned until
    * then.
    */
   readonly append: LogBatch | undefined;
-  /** Work for the state machine. Then call {@link RawNode.applied}; no further work is returned until then. */
+  /** Work for the state machine. Then call `RawNode.applied`; no further work is returned until then. */
   readonly apply: Application | undefined;
-  /** Reads to perform with {@link LogStore.entries}. Pass each result to {@link RawNode.fetched}. */
+  /** Reads to perform with `LogStore.entries`. Pass each result to `RawNode.fetched`. */
   readonly fetches: readonly LogFetch[];
   /** Reads of this node; answer them when their index is applied. */
   readonly readStates: readonly ReadState[];

@@ -30,7 +30,7 @@ export interface EngineHandler {
 }
 
 /**
- * Holds the core ({@link RawNode}) of a running node, and the state that the node's parts share. Each input schedules a
+ * Holds the core (`RawNode`) of a running node, and the state that the node's parts share. Each input schedules a
  * turn: one pass over all pending work in the next iteration of the event loop. A failure of any part fails the node, and
  * after that the core gets no more input.
  */

@@ -11,13 +11,13 @@ export interface RaftNodeOptions
   readonly tickMs: number;
 
   /**
-   * See {@link RawNodeOptions.heartbeatTicks}. Default 100, so ten consecutive heartbeats must be lost to trigger an
+   * See `RawNodeOptions.heartbeatTicks`. Default 100, so ten consecutive heartbeats must be lost to trigger an
    * election. At 500, two are enough, which happens several times an hour with 5 % message loss. In that case, set
    * `electionTimeoutMs` to 5,000.
    */
   readonly heartbeatMs: number;
 
-  /** See {@link RawNodeOptions.electionTicks}: timeouts are random, from this to twice this. Default 1,000. */
+  /** See `RawNodeOptions.electionTicks`: timeouts are random, from this to twice this. Default 1,000. */
   readonly electionTimeoutMs: number;
 
   /**

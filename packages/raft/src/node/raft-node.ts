@@ -47,7 +47,7 @@ export interface CallOptions {
 }
 
 /**
- * A member of a cluster: a {@link RawNode} with its log, its snapshots, its network and its state machine.
+ * A member of a cluster: a `RawNode` with its log, its snapshots, its network and its state machine.
  *
  *     idle ──start──▶ starting ──▶ running ──stop──▶ stopping ──▶ stopped
  *                        │            │

@@ -32,7 +32,7 @@ export interface SimulationOptions {
   readonly faults?: readonly Fault[];
   /** Replaces parts of the random profile. */
   readonly profile?: Partial<SimulationProfile>;
-  /** The workload of the clients. Default {@link RegisterWorkload}. */
+  /** The workload of the clients. Default `RegisterWorkload`. */
   readonly workload?: SimulationWorkload;
   /**
    * Wraps the state machine with its sessions, to inject a bug that the simulation must find.

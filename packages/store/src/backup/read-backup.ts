@@ -38,7 +38,7 @@ export async function* readBackup(
   return summary!;
 }
 
-/** Reads a backup to its end, and checks all its checksums. @throws {BackupError} as {@link readBackup} does */
+/** Reads a backup to its end, and checks all its checksums. @throws {BackupError} as `readBackup` does */
 export function verifyBackup(pieces: Pieces, options: ReadBackupOptions = {}): Promise<BackupSummary> {
   return summaryOf(readRecords(pieces, options));
 }

@@ -70,7 +70,7 @@ export interface SlotAdmissionOptions {
 
 export interface CatalogueOptions {
   /**
-   * The number of active series that a host may have before {@link Catalogue.admit} refuses new ones; at least 1. Default
+   * The number of active series that a host may have before `Catalogue.admit` refuses new ones; at least 1. Default
    * 50,000. This bounds a host's memory: a series takes from a dozen bytes, if other hosts have it too, to a few hundred.
    */
   readonly maxSeriesPerHost?: number;
@@ -140,7 +140,7 @@ export class Catalogue {
   }
 
   /**
-   * Changes the limits for later calls of {@link Catalogue.admit}. Omitted limits keep their values.
+   * Changes the limits for later calls of `Catalogue.admit`. Omitted limits keep their values.
    *
    * @throws {RangeError} when one is out of range
    */
@@ -203,7 +203,7 @@ export class Catalogue {
     return over;
   }
 
-  /** Why {@link Catalogue.admit} refuses samples, as text. */
+  /** Why `Catalogue.admit` refuses samples, as text. */
   get limitReason(): string {
     return limitReason(this.#limits);
   }
@@ -341,7 +341,7 @@ export class Catalogue {
   }
 
   /**
-   * As {@link Catalogue.admit}, for senders that cut their series into other fragments each time: each sample is looked up in the
+   * As `Catalogue.admit`, for senders that cut their series into other fragments each time: each sample is looked up in the
    * host's dictionary, unless the fragment has slots of that dictionary. Only a fragment with a series that is not there is decoded.
    *
    * @param isLimited - whether to enforce the host's series limit

@@ -50,7 +50,7 @@ export interface SampleInput extends Omit<Sample, "labels" | "kind" | "flags"> {
   readonly flags?: number | undefined;
 }
 
-/** Makes the fragment of samples in any order. @throws {RangeError} as {@link encodeSamples} does */
+/** Makes the fragment of samples in any order. @throws {RangeError} as `encodeSamples` does */
 export function fragmentFromSamples(
   hostId: string,
   timestampMs: number,

@@ -8,7 +8,7 @@ export interface Loss {
   readonly id: string;
   /** Names the cause and the time range, for responses and logs. */
   readonly reason: string;
-  /** The timestamps of the samples. Both ends are within {@link allTime}. */
+  /** The timestamps of the samples. Both ends are within `allTime`. */
   readonly range: TimeRange;
   /** The hosts of the samples; absent if any host may be affected. */
   readonly hostIds?: readonly string[] | undefined;
@@ -65,7 +65,7 @@ export function lossId(...facts: readonly unknown[]): string {
   return createHash("sha256").update(JSON.stringify(facts)).digest("hex").slice(0, 12);
 }
 
-/** Returns the range of a loss, limited to {@link allTime}, and a reason that names it after the cause. */
+/** Returns the range of a loss, limited to `allTime`, and a reason that names it after the cause. */
 export function describeRange(cause: string, given: TimeRange): Pick<Loss, "reason" | "range"> {
   const startMs = Math.max(Math.floor(given.startMs), allTime.startMs);
   const endMs = Math.min(Math.ceil(given.endMs), allTime.endMs);

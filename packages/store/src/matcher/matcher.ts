@@ -56,7 +56,7 @@ export interface CompiledMatchers {
   readonly onHost: readonly Condition[];
   /** The conditions on the series. The label `__name__` is the metric name. */
   readonly onSeries: readonly Condition[];
-  /** The cost of the last call, as in {@link Condition.lastCost}. A caller with many series uses it to decide when to pause. */
+  /** The cost of the last call, as in `Condition.lastCost`. A caller with many series uses it to decide when to pause. */
   readonly lastCost: number;
   /**
    * Whether a host can have matching series: the conditions on `__host__` hold.
@@ -173,9 +173,9 @@ function conditionOf(
   }
 }
 
-/** What comparing strings costs, as {@link Condition.lastCost}. */
+/** What comparing strings costs, as `Condition.lastCost`. */
 const comparisonCost = 4;
-/** The number of automaton steps that count as one step of {@link Condition.lastCost}. */
+/** The number of automaton steps that count as one step of `Condition.lastCost`. */
 const stepsPerCost = 4;
 
 interface ExpressionConditionOptions {

@@ -12,7 +12,7 @@ export interface SeriesColumn {
   readonly timestampsMs: Float64Array;
   /** Bit for bit as written; read NaNs through a view of the buffer, not as numbers, when their payload matters. */
   readonly values: Float64Array;
-  /** See {@link SampleFlag}. */
+  /** See `SampleFlag`. */
   readonly flags: Uint32Array;
 }
 

@@ -19,7 +19,7 @@ const hostsAtOnce = 8;
 /** The memory for the keys that match one listed series with its columns. */
 const keyBytesPerSeries = 1024;
 
-/** Selects samples with the store's `select`, or else with {@link selectByHost}. @throws {StoreError} as that does */
+/** Selects samples with the store's `select`, or else with `selectByHost`. @throws {StoreError} as that does */
 export function selectSamples(
   store: Pick<MetricStore, "series" | "read" | "select" | "selectsFlags">,
   selector: SampleSelector,

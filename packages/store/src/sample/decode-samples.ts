@@ -7,8 +7,8 @@ import { varintEnd } from "./wire-walk.ts";
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * Decodes a fragment's samples. It accepts only canonical bytes, so {@link encodeSamples} turns the result into the same bytes
- * again. For many fragments of one host use {@link SampleReader}, which allocates nothing for series that it has seen.
+ * Decodes a fragment's samples. It accepts only canonical bytes, so `encodeSamples` turns the result into the same bytes
+ * again. For many fragments of one host use `SampleReader`, which allocates nothing for series that it has seen.
  *
  * @throws {StoreError} STORE_FRAGMENT_INVALID
  */

@@ -53,7 +53,7 @@ export function encodeSamples(samples: readonly Sample[]): Uint8Array {
 export class SampleEncoder {
   readonly #series: readonly Pick<EncodedSeries, "place" | "before" | "after">[];
 
-  /** @throws {RangeError} as {@link encodeSamples} does */
+  /** @throws {RangeError} as `encodeSamples` does */
   constructor(series: readonly Series[]) {
     texts.clear();
     const encoded = series.map(encodeSeries).sort(compareSeries);

@@ -43,7 +43,7 @@ export function valueBits(sample: Pick<Sample, "value" | "nan">): ValueBits {
   return { high: scratch.getUint32(0), low: scratch.getUint32(4) };
 }
 
-/** {@link compareBits} of two samples. */
+/** `compareBits` of two samples. */
 export function compareSamples(
   a: Pick<Sample, "value" | "nan" | "flags">,
   b: Pick<Sample, "value" | "nan" | "flags">,
