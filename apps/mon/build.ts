@@ -12,11 +12,7 @@ await buildProgramPackage(import.meta.dirname, {
   // `npx @mon/broker` runs the command named `broker`.
   aliases: { broker: "mon" },
   helpers: { "follow-parent": "tools/harness/follow-parent.mjs" },
-  workers: [
-    "apps/broker/src/query-worker.ts",
-    "packages/support/store-engine/src/chunk-worker.ts",
-    "packages/redis-store/src/encoder-worker.ts",
-  ],
+  workers: ["apps/broker/src/query-worker.ts", "packages/support/store-engine/src/chunk-worker.ts"],
   pages: ["apps/dashboard"],
   folders: {
     // classic-level looks for its native binary here. The folder has those of all platforms.

@@ -121,19 +121,18 @@ describe.runIf(process.env.MON_TEST === "full")("the Redis Cluster of the Compos
     removeFolder(folder);
   });
 
-  test("gets a sample of the canary in each shard", async () => {
-    for (const name of names.slice(0, 3))
-      for (const layout of ["packed", "plain"]) {
-        const args = [
-          "-a",
-          password,
-          "-p",
-          `${serverOf(name).port}`,
-          "KEYS",
-          `${layout}:metrics:*0000-00-00T02-0*`,
-        ];
-        await expect.poll(async () => (await run("redis-cli", args)).stdout, waiting).toContain(layout);
-      }
+  test("gets a sample of the canary in each shard of the plain layout", async () => {
+    for (const name of names.slice(0, 3)) {
+      const args = [
+        "-a",
+        password,
+        "-p",
+        `${serverOf(name).port}`,
+        "KEYS",
+        "plain:metrics:*0000-00-00T02-0*",
+      ];
+      await expect.poll(async () => (await run("redis-cli", args)).stdout, waiting).toContain("plain");
+    }
   });
 
   test.each([

@@ -28,7 +28,10 @@ function numbered(letter: string, count: number): string[] {
 }
 
 test("docs/guarantees.md has each promise, degraded mode and rule once, and each has a test (P8)", () => {
-  const ids = [...numbered("P", 17), ...numbered("D", 6), ...numbered("R", 37)];
+  const removed = ["R14", "R15", "R17"];
+  const ids = [...numbered("P", 17), ...numbered("D", 6), ...numbered("R", 37)].filter(
+    (id) => !removed.includes(id),
+  );
   expect(statedIds(page)).toEqual(ids);
   expect([...tested.keys()].sort()).toEqual(ids.sort());
 });

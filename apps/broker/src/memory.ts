@@ -67,25 +67,25 @@ const generationsMax = 3;
 /** Memory used per byte of reports in a generation, including the output of its flush. Its index counts towards its size. */
 const generationFactor = 1.4;
 
-/** Total cache memory per byte of `cacheBytes`: 1 for LevelDB's block cache, plus 1.5 for the segment caches. */
-const segmentCacheFactor = 2.5;
+/** The memory of the caches of segments, per byte of `cacheBytes`. */
+const segmentCacheFactor = 1.5;
 /** Each of the intake's three readers has a layout cache, and they share dictionaries of twice that size. */
 const layoutCacheFactor = 5;
 
 /**
  * Returns an upper bound on the memory of the main thread's heap, the caches and the buffers. It excludes
- * {@link queryMemoryBoundsBytes}, the threads that flush and merge, and the program's code.
+ * {@link queryMemoryBoundsBytes}, the threads that flush and merge, the journals of other brokers in Redis, and the program's code.
  *
  * @param inFlightBytesMax - the limit on bytes of reports that are accepted but not stored yet
  */
 export function memoryBoundsBytes({ intake, query, store }: BrokerConfig, inFlightBytesMax: number): number {
   const { generationBytes, cacheBytes, writeBufferBytes } = store.level;
-  const ofStore =
-    store.kind === "level"
-      ? generationsMax * (generationFactor * generationBytes + scrapeBytesMax()) +
-        segmentCacheFactor * cacheBytes +
-        2 * writeBufferBytes
-      : 0;
+  const ofLevelDb = store.kind === "level" ? cacheBytes + 2 * writeBufferBytes : 0;
+  const ofStore = hasEngine(store)
+    ? generationsMax * (generationFactor * generationBytes + scrapeBytesMax()) +
+      segmentCacheFactor * cacheBytes +
+      ofLevelDb
+    : 0;
   const ofIntake = inFlightBytesMax + intake.dedupBytesMax + layoutCacheFactor * layoutBytesMax();
   return Math.round(getHeapStatistics().heap_size_limit + ofIntake + ofStore + query.cacheBytesMax);
 }
@@ -101,7 +101,11 @@ const workerCacheFactor = 1.5;
  * @param workersMax - the number of workers that queries may use; unless it is 0, rules have one more
  */
 export function queryMemoryBoundsBytes({ query, store }: BrokerConfig, workersMax: number): number {
-  const cacheBytes = store.kind === "level" ? workerCacheFactor * store.level.cacheBytes : 0;
+  const cacheBytes = hasEngine(store) ? workerCacheFactor * store.level.cacheBytes : 0;
   const workers = workersMax === 0 ? 0 : workersMax + 1;
   return Math.round((query.memoryBytesMax ?? 0) + workers * (workerBytes + cacheBytes));
+}
+
+function hasEngine({ kind, redis }: BrokerConfig["store"]): boolean {
+  return kind === "level" || (kind === "redis" && redis.layout === "packed");
 }

@@ -76,7 +76,6 @@ const mistakes: Readonly<Record<string, fc.Arbitrary<BadConfig>>> = {
         ["cluster.votersMax", "4"],
         ["cluster.shardBucketMs", "1h30m"],
         ["store.kind", "redis"],
-        ["store.redis.bucketMs", "7m"],
         ["store.redis.masterName", "main"],
         ["store.backup.everyMs", "5s"],
         ["limits.messageBytesMax", "32MB"],

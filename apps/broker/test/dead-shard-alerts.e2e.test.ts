@@ -1,4 +1,3 @@
-import { slotOf } from "@mon/redis-store/internal";
 import { expect, it } from "vitest";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
@@ -13,7 +12,7 @@ const text = `groups:
 `;
 
 it.runIf(process.env.MON_TEST === "full").each(["SIGKILL", "SIGSTOP"] as const)(
-  "after %s of a Redis shard, rules raise alerts about the other hosts, and resolve none",
+  "after %s of a Redis shard, rules raise new alerts, and resolve none that still holds",
   { timeout: 600_000 },
   async (signal) => {
     const directives = { "cluster-require-full-coverage": "no" };
@@ -33,23 +32,26 @@ it.runIf(process.env.MON_TEST === "full").each(["SIGKILL", "SIGSTOP"] as const)(
         .filter(({ labels, status }) => labels.alertname === name && status === wanted);
       return [...new Set(all.map(({ labels }) => labels.instance!))].sort();
     };
-    const afterWriting = (value: number, name: string, status: string) =>
+    const changed = hosts.slice(0, 10);
+    const afterWriting = (raised: readonly string[], name: string, status: string) =>
       expect.poll(async () => {
-        const reports = hosts.map((hostId) => reportOf(hostId, Date.now(), [{ name: "level", value }]));
+        const reports = hosts.map((hostId) =>
+          reportOf(hostId, Date.now(), [{ name: "level", value: raised.includes(hostId) ? 2 : 1 }]),
+        );
         await Promise.allSettled(reports.map((report) => monitor.push({ reports: [report] })));
         return notified(name, status);
       }, waiting);
     await alerts.applyRules({ name: "levels", text });
-    await afterWriting(1, "Old", "firing").toEqual(hosts);
+    await afterWriting([], "Old", "firing").toEqual(hosts);
 
     const shard = redis.servers[0]!;
     shard.signal(signal);
-    await afterWriting(2, "New", "firing").toEqual(hosts.filter((hostId) => slotOf(hostId) > 16_384 / 3));
-    expect(notified("Old", "resolved")).toEqual([]);
+    await afterWriting(changed, "New", "firing").toEqual(changed);
+    expect(notified("Old", "resolved").filter((hostId) => !changed.includes(hostId))).toEqual([]);
 
     if (signal === "SIGKILL") return;
     shard.signal("SIGCONT");
-    await afterWriting(2, "New", "firing").toEqual(hosts);
-    await afterWriting(2, "Old", "resolved").toEqual(hosts);
+    await afterWriting(hosts, "New", "firing").toEqual(hosts);
+    await afterWriting(hosts, "Old", "resolved").toEqual(hosts);
   },
 );

@@ -87,7 +87,10 @@ describe.each(Object.keys(setUps) as SetUp[])("the metrics of a broker %s", (set
         return labelNames.length === 0 ? name : `${name}{${labelNames}}`;
       }),
     );
-    const released = [...lastRelease.every, ...lastRelease[setUp]];
+    // The upgrade notes name these metrics of the old packed layout.
+    const released = [...lastRelease.every, ...lastRelease[setUp]].filter(
+      (name) => !name.startsWith("mon_redis_cache_"),
+    );
     expect(released.filter((name) => !names.has(name))).toEqual([]);
   });
 

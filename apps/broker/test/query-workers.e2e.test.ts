@@ -188,7 +188,7 @@ it("gives equal results with and without workers while flushes, merges and delet
           const results = await Promise.all([
             onMain.ask(await seriesOf(store), query, at),
             inWorker.ask(await seriesOf(store), query, at),
-            // Without snapshots, the main thread sends batches, as it does for Redis and in a cluster.
+            // Without snapshots, the main thread sends batches, as it does for a plain Redis and in a cluster.
             inWorker.ask({ source, missing }, query, at),
           ]);
           expect(results).toEqual([false, true, true].map((isInWorker) => ({ ...expected, isInWorker })));

@@ -47,9 +47,6 @@ async function queue(
   return outcome!.durability;
 }
 
-/** The last slot of a cluster's first server, of three. */
-const lastSlotOfFirst = 5_460;
-
 /** Returns the replica of a primary. */
 async function replicaOf({ servers }: RedisDeployment, primary: RedisServer): Promise<RedisServer> {
   for (const server of servers) {
@@ -112,7 +109,7 @@ describe.concurrent("reports that may be queued", { timeout }, () => {
   });
 
   it.runIf(isFull)(
-    "are stored while a shard is gone, but for its hosts', which are when it is back (D2)",
+    "are stored while a shard is gone, except those in its partitions, which are when it is back (D2)",
     async () => {
       await using deployment = await startDeployment("cluster", {
         directives: { "cluster-require-full-coverage": "no", appendonly: "yes" },
@@ -122,21 +119,11 @@ describe.concurrent("reports that may be queued", { timeout }, () => {
       const ledger = new Ledger();
       const startMs = Date.now() - 600_000;
       const hosts = Array.from({ length: 30 }, (_, i) => `h${i}`);
-      const [dead, witness] = deployment.servers as [RedisServer, RedisServer];
-      const redis = new Redis({ port: witness.port });
-      const slots = await Promise.all(hosts.map((hostId) => redis.cluster("KEYSLOT", hostId)));
-      redis.disconnect();
-      const living = hosts.filter((_, i) => slots[i]! > lastSlotOfFirst);
-      expect(living.length).toBeLessThan(hosts.length);
-
+      const dead = deployment.servers[0]!;
+      await queue(broker, ledger, startMs, 300, hosts);
       await (await replicaOf(deployment, dead)).kill();
       await dead.kill();
-      // Reports for the dead shard are queued, and the store has refused them.
-      await vi.waitFor(async () => {
-        await queue(broker, ledger, startMs + ledger.sent, 300, hosts);
-        expect(metricValue(await metricsOf(broker), "mon_queue_reports_postponed_total")).toBeGreaterThan(0);
-      }, waiting);
-      // The same holds for every remaining partition, because items are spread over the partitions in turn.
+      // Items are spread over the remaining partitions in turn.
       for (let i = 0; i < 32; i++) await queue(broker, ledger, startMs + ledger.sent, hosts.length, hosts);
       await vi.waitFor(async () => {
         expect(metricValue(await metricsOf(broker), "mon_queue_items")).toBe(0);
@@ -144,9 +131,9 @@ describe.concurrent("reports that may be queued", { timeout }, () => {
       const laterMs = startMs + 500_000;
       await queue(broker, ledger, laterMs, hosts.length, hosts);
       await vi.waitFor(async () => {
-        const { hosts: latest } = await broker.query.queryLatest({ hosts: living });
+        const { hosts: latest } = await broker.query.queryLatest({ hosts });
         const late = latest.filter(({ lastSeenMs }) => Number(lastSeenMs) >= laterMs);
-        expect(late).toHaveLength(living.length);
+        expect(late).toHaveLength(hosts.length);
       }, waiting);
       expect(metricValue(await metricsOf(broker), "mon_queue_partitions_unreachable")).toBeGreaterThan(0);
 

@@ -11,7 +11,6 @@ const waiting = { timeout: 60_000, interval: 100 };
 const lagging = [expect.stringMatching(/read from replicas, and may lag by up to \d s/)];
 
 describe.each([
-  ["packed", "sentinel", true],
   ["plain", "sentinel", true],
   ["plain", "cluster", false],
 ] as const)("replicas of the %s layout, %s", (layout, kind, hashTags) => {
@@ -62,9 +61,16 @@ describe.each([
   });
 });
 
-it("reads replicas on every broker among which a query is divided", { timeout: 300_000 }, async () => {
+it("a divided query of the packed layout is current while the replicas lag", {
+  timeout: 300_000,
+}, async () => {
   await using deployment = await startDeployment("sentinel", { downAfterMs: 600_000 });
-  const settings = [...redisSettings(deployment), "store.redis.replicaLagMs=9s", "store.redis.copies=1"];
+  const settings = [
+    ...redisSettings(deployment),
+    "store.redis.replicaLagMs=9s",
+    "query.cacheBytesMax=0",
+    "store.redis.copies=1",
+  ];
   const ids = ["a", "b"];
   await using cluster = await BrokerCluster.start(
     ids,
@@ -84,20 +90,21 @@ it("reads replicas on every broker among which a query is divided", { timeout: 3
   const text = async (path: string): Promise<string> => await (await fetch(httpUrl + path)).text();
   const divided = async () =>
     metricValue(await text("/metrics"), "mon_query_divisions_total", { outcome: "divided" }) ?? 0;
-  const expectFirstSamples = async (): Promise<void> => {
+  const expectSamples = async (count: number): Promise<void> => {
     const before = await divided();
     const path = `/api/v1/query_range?start=${end}&end=${end}&step=30&query=sum(count_over_time(v[1h]))`;
-    expect(JSON.parse(await text(path))).toMatchObject({
-      data: { result: [{ values: [[end, "30"]] }] },
-      warnings: lagging,
+    const response = JSON.parse(await text(path));
+    expect(response).toMatchObject({
+      data: { result: [{ values: [[end, `${count}`]] }] },
     });
+    expect(response.warnings).toBeUndefined();
     expect(await divided()).toBeGreaterThan(before);
   };
 
   await vi.waitFor(() => push(20), waiting);
-  await vi.waitFor(expectFirstSamples, waiting);
+  await vi.waitFor(() => expectSamples(30), waiting);
   await Promise.all(replicas.map((replica) => replica.call("CLIENT", "PAUSE", 600_000, "WRITE")));
   await push(10);
-  await expectFirstSamples();
+  await expectSamples(60);
   await Promise.all(replicas.map((replica) => replica.call("CLIENT", "UNPAUSE")));
 });

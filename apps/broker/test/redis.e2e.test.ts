@@ -48,6 +48,24 @@ async function report(broker: BrokerProcess, hostId: string, value: number) {
   return { ...outcome!, timestampMs: now };
 }
 
+/** Stores a sample, and has a delete flush the journal. @returns the key of the newest segment of the earliest window */
+async function flushedSegment(broker: BrokerProcess, redis: Redis, timestampMs: number): Promise<string> {
+  const reports = [
+    reportOf("db-1", timestampMs, [
+      { name: "v", value: 1 },
+      { name: "other", value: 1 },
+    ]),
+  ];
+  await vi.waitFor(
+    async () => expect((await broker.monitor.push({ reports })).outcome?.reportsStored).toBe(1),
+    waiting,
+  );
+  await fetch(`${broker.httpUrl}/api/v1/admin/tsdb/delete_series?match[]=other`, { method: "POST" });
+  await fetch(`${broker.httpUrl}/api/v1/admin/tsdb/clean_tombstones`, { method: "POST" });
+  const hourOf = (key: string): number => Number(/_(\d+)\.seg/.exec(key)![1]);
+  return (await redis.keys("monitor:blob:*")).sort((a, b) => hourOf(a) - hourOf(b) || (a < b ? 1 : -1))[0]!;
+}
+
 /** After ten seconds, the broker adds two series under its own id, which hold the history of the host's state. */
 function expectOneSeries(store: { hosts: bigint; series: bigint } | undefined): void {
   expect(["1 hosts, 1 series", "2 hosts, 3 series"]).toContain(
@@ -102,7 +120,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
         endMs: BigInt(timestampMs),
       });
       expect([series[0]?.points, summary.partial, summary.ageMs]).toEqual([[[timestampMs, 42]], false, 0]);
-      // All replicas had the report before it was acknowledged.
+      // Only segments are read from replicas, so the result is current.
       const old = await queryRange(broker.query, {
         name: "v",
         startMs: BigInt(timestampMs - 1_000),
@@ -110,7 +128,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
         ageMsMax: 60_000,
       });
       expect(old.series).toEqual(series);
-      expect(old.summary.ageMs > 0).toBe(kind !== "standalone");
+      expect(old.summary.ageMs).toBe(0);
 
       const { store, problems } = await broker.admin.status({});
       // These copies need every server of a shard.
@@ -256,7 +274,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     expect(await lossesOfBackup(second)).toHaveLength(2);
   });
 
-  it("is degraded and ready while one of several primaries is away, and refuses only what is that one's (D2)", async () => {
+  it("is degraded and ready while a primary without journals is away, and accepts all reports (D2)", async () => {
     // Long enough that no replica takes over.
     await using deployment = await startDeployment("cluster", { downAfterMs: 60_000 });
     await using broker = await brokerOn(deployment);
@@ -271,11 +289,9 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     const hosts = Array.from({ length: 60 }, (_, i) => `host-${i}`);
     const reports = hosts.map((hostId) => reportOf(hostId, at, [{ name: "v", value: 1 }]));
     const { outcome } = await broker.monitor.push({ reports });
-    // That shard also holds a third of the host registry, so few hosts can be registered at once.
-    expect(outcome!.refusals.length).toBeGreaterThan(0);
-    expect(outcome!.reportsStored + outcome!.refusals.length).toBe(hosts.length);
-    expect(outcome!.reportsStored).toBeGreaterThan(0);
-    const { store, problems } = await broker.admin.status({});
+    expect(outcome).toMatchObject({ reportsStored: hosts.length, refusals: [] });
+    const { store, problems, findings } = await broker.admin.status({});
+    expect(findings[0]).toMatchObject({ kind: "shard_unavailable" });
     expect(problems).toEqual([expect.stringContaining(name)]);
     expect(store!.servers.map(({ problem }) => problem === "").toSorted()).toEqual([false, true, true]);
   });
@@ -319,10 +335,9 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
   it("cleans its store when it is told to, and says what that would do", async () => {
     await using deployment = await startDeployment("standalone");
     await using broker = await brokerOn(deployment);
-    expect(await report(broker, "web-1", 1)).toMatchObject({ reportsStored: 1 });
-    const [server] = deployment.servers;
-    const redis = new Redis({ port: server!.port });
-    await redis.persist("monitor:series:{web-1}");
+    const redis = new Redis({ port: deployment.servers[0]!.port });
+    const key = await flushedSegment(broker, redis, Date.now());
+    await redis.persist(key);
     const cleaned = async (dryRun: boolean) => {
       const messages = [];
       for await (const message of broker.admin.cleanStore({ dryRun, purgeMemory: true }))
@@ -331,11 +346,11 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     };
     const outcome = { isDone: true, keysRemoved: 0n, expiriesSet: 1n, hostsRemoved: 0n };
     expect(await cleaned(true)).toMatchObject(outcome);
-    expect(await redis.pttl("monitor:series:{web-1}")).toBe(-1);
+    expect(await redis.pttl(key)).toBe(-1);
     expect(await redis.info("commandstats")).not.toContain("memory|purge");
     expect(await cleaned(false)).toMatchObject(outcome);
     expect(await redis.info("commandstats")).toContain("memory|purge:calls=1,");
-    expect(await redis.pttl("monitor:series:{web-1}")).toBeGreaterThan(29 * 86_400_000);
+    expect(await redis.pttl(key)).toBeGreaterThan(6 * 86_400_000);
     redis.disconnect();
     expect(await cleaned(false)).toMatchObject({ ...outcome, expiriesSet: 0n });
   });
@@ -361,8 +376,6 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     expect((await broker.monitor.push(old)).outcome).toMatchObject({ reportsStored: 0, rejections: [{}] });
     const recent = { reports: [reportOf("web-1", Date.now(), [{ name: "v", value: 1 }])] };
     expect((await broker.monitor.push(recent)).outcome).toMatchObject({ reportsStored: 1 });
-    // The key never expires before the host's data, which is kept for seven days.
-    expect(await timeLeftOf("monitor:hosts:{web-1}", deployment)).toBeLessThan(8 * 86_400_000);
     await write("30d");
     broker.signal("SIGHUP");
     await broker.logged("configuration reloaded");
@@ -370,7 +383,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     await expect
       .poll(() => broker.monitor.push(old))
       .toMatchObject({ outcome: { reportsStored: 1, rejections: [] } });
-    expect(await timeLeftOf("monitor:hosts:{db-1}", deployment)).toBeGreaterThan(29 * 86_400_000);
+    expect(await timeLeftOf("monitor:manifest:{m}", deployment)).toBeGreaterThan(29 * 86_400_000);
     await write("none");
     broker.signal("SIGHUP");
     await broker.logged("could not read the configuration again");
@@ -384,12 +397,9 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     const redis = new Redis({ port: deployment.servers[0]!.port });
     using _ = { [Symbol.dispose]: () => redis.disconnect() };
     await broker.admin.changeConfig({ set: { "store.retentionMs": "1d" } });
-    await broker.monitor.push({
-      reports: [reportOf("db-1", Date.now() - 10 * 86_400_000, [{ name: "v", value: 1 }])],
-    });
+    const key = await flushedSegment(broker, redis, Date.now() - 10 * 86_400_000);
     for await (const _progress of broker.admin.cleanStore({}));
-    const [key] = await redis.keys("monitor:metrics:{db-1}:*");
-    expect(await redis.pttl(key!)).toBeGreaterThan(19 * 86_400_000);
+    expect(await redis.pttl(key)).toBeGreaterThan(19 * 86_400_000);
 
     await redis.config("SET", "maxmemory", "1");
     await vi.waitFor(async () => {
@@ -397,7 +407,12 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
       expect(full?.remedy).toMatch(/^raise maxmemory, .* monctl store apply-retention$/);
     }, waiting);
     expect((await broker.admin.applyRetention({})).applied).toHaveLength(1);
-    await vi.waitFor(async () => expect(await redis.exists(key!)).toBe(0), waiting);
+    // A running query may still read a segment that has left the list, so its key goes a little later.
+    await vi.waitFor(async () => expect(await redis.pttl(key)).toBeLessThanOrEqual(3_600_000), waiting);
+    await vi.waitFor(
+      async () => expect((await queryRange(broker.query, { name: "v", startMs: 0n })).series).toEqual([]),
+      waiting,
+    );
   });
 
   it("keeps hosts as long as the rule says that names them first, and takes reports as old as any", async () => {
@@ -416,7 +431,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
       reportsStored: 1,
       rejections: [{ reportIndex: 1 }, { reportIndex: 2, reason: Reason.TIMESTAMP_TOO_OLD }],
     });
-    expect(await timeLeftOf("monitor:hosts:{db-1}", deployment)).toBeGreaterThan(69 * 86_400_000);
+    expect(await timeLeftOf("monitor:manifest:{m}", deployment)).toBeGreaterThan(69 * 86_400_000);
     const { series } = await queryRange(broker.query, {
       name: "v",
       startMs: BigInt(at - 1),

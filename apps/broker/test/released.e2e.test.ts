@@ -518,7 +518,8 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
       ];
       const args = [...keepsAll, ...settings.flatMap((setting) => ["--set", setting])];
       await using broker = await BrokerProcess.start({ args });
-      await expectAll(await samplesOf(broker));
+      // Queries are partial until the packed layout has been migrated.
+      await expectAll(await vi.waitFor(() => samplesOf(broker), waiting));
     } finally {
       await redis.stop();
     }

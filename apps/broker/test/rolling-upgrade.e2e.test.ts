@@ -201,45 +201,38 @@ async function countEarlier({ httpUrl }: BrokerProcess): Promise<number> {
   return Number(data.result[0]?.values[0][1] ?? 0);
 }
 
-it.for(["packed", "plain"])(
-  "a rolling upgrade from the last release of brokers that share a %s Redis loses nothing, and no cached result is stale (P3, P5, P9)",
-  { timeout },
-  async (layout, { skip }) => {
-    skip(layout === "plain" && process.env.MON_TEST !== "full", "runs in test:full");
-    skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
-    await using old = await TempDirectory.create();
-    await extractRelease(lastRelease, old.path);
-    await using redis = await startDeployment("standalone");
-    const settings = [...redisSettings(redis), `store.redis.layout=${layout}`];
-    await using cluster = await BrokerCluster.start(
+/** Starts a cluster of the last release on a Redis, with six hours of history and a writer that goes on. */
+async function startOnRedis(stack: AsyncDisposableStack, layout: string) {
+  const old = stack.use(await TempDirectory.create());
+  await extractRelease(lastRelease, old.path);
+  const redis = stack.use(await startDeployment("standalone"));
+  const settings = [...redisSettings(redis), `store.redis.layout=${layout}`];
+  const cluster = stack.use(
+    await BrokerCluster.start(
       [],
       settings.flatMap((setting) => ["--set", setting]),
-    );
-    for (const nodeId of ids) {
-      cluster.sources.set(nodeId, old.path);
-      await cluster.add(nodeId);
-    }
-    await cluster.settled(ids);
-    await using writer = new Writer(cluster);
-    const { expectAll, restart } = stepsOf(cluster, writer);
-    await writer.write(Array.from({ length: 72 }, (_, i) => startMs + i * 300_000));
-    writer.start();
+    ),
+  );
+  for (const nodeId of ids) {
+    cluster.sources.set(nodeId, old.path);
+    await cluster.add(nodeId);
+  }
+  await cluster.settled(ids);
+  const writer = stack.use(new Writer(cluster));
+  await writer.write(Array.from({ length: 72 }, (_, i) => startMs + i * 300_000));
+  writer.start();
 
-    let earlier = 0;
-    /** Each host is written by its owner, so a single late sample shows whether that broker invalidates the cache of "a". */
-    async function expectLateWrites(): Promise<void> {
-      for (const hostId of hosts) {
-        const reports = [reportOf(hostId, startMs - 60_000 - earlier++, [{ name: "earlier", value: 1 }])];
-        const push = async () => (await cluster.broker("c").monitor.push({ reports })).outcome;
-        await expect.poll(push, waiting).toMatchObject({ refusals: [], rejections: [] });
-        expect(await countEarlier(cluster.broker("a"))).toBe(earlier);
-      }
+  let earlier = 0;
+  /** Each host is written by its owner, so a single late sample shows whether that broker invalidates the cache of "a". */
+  async function expectLateWrites(): Promise<void> {
+    for (const hostId of hosts) {
+      const reports = [reportOf(hostId, startMs - 60_000 - earlier++, [{ name: "earlier", value: 1 }])];
+      const push = async () => (await cluster.broker("c").monitor.push({ reports })).outcome;
+      await expect.poll(push, waiting).toMatchObject({ refusals: [], rejections: [] });
+      expect(await countEarlier(cluster.broker("a"))).toBe(earlier);
     }
-    for (const nodeId of ids) {
-      await restart(nodeId);
-      await expectLateWrites();
-    }
-
+  }
+  async function expectDelete(): Promise<void> {
     const a = cluster.broker("a");
     await vi.waitFor(async () => {
       await countEarlier(a);
@@ -249,7 +242,62 @@ it.for(["packed", "plain"])(
     const url = `${cluster.broker("b").httpUrl}/api/v1/admin/tsdb/delete_series?match[]=earlier`;
     await expect.poll(async () => (await fetch(url, { method: "POST" })).status, waiting).toBe(204);
     expect(await countEarlier(a)).toBe(0);
+  }
+  return { old, cluster, writer, expectLateWrites, expectDelete, ...stepsOf(cluster, writer) };
+}
+
+it("a rolling upgrade from the last release of brokers that share a plain Redis loses nothing (P3, P5, P9)", {
+  timeout,
+}, async ({ skip }) => {
+  skip(process.env.MON_TEST !== "full", "runs in test:full");
+  skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
+  await using stack = new AsyncDisposableStack();
+  const { writer, restart, expectLateWrites, expectDelete, expectAll } = await startOnRedis(stack, "plain");
+  for (const nodeId of ids) {
+    await restart(nodeId);
+    await expectLateWrites();
+  }
+  await expectDelete();
+  await writer[Symbol.asyncDispose]();
+  await expectAll();
+});
+
+// Helm replaces one broker, and its pods are then deleted. Compose and systemd restart all brokers at once.
+it.for(["after one has waited", "at once"])(
+  "brokers that share a packed Redis migrate it when all are upgraded %s, and no cached result is stale (P3, P5, P9)",
+  { timeout },
+  async (procedure, { skip }) => {
+    skip(procedure === "at once" && process.env.MON_TEST !== "full", "runs in test:full");
+    skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
+    await using stack = new AsyncDisposableStack();
+    const { old, cluster, writer, expectLateWrites, expectDelete, expectAll } = await startOnRedis(
+      stack,
+      "packed",
+    );
+    const findingsOf = async (nodeId: string) => (await cluster.broker(nodeId).admin.status({})).findings;
+    cluster.sources.clear();
+    if (procedure !== "at once") {
+      await cluster.broker("b").stop();
+      const waits = await cluster.restart("b");
+      const refusal = { kind: "store_unavailable", summary: expect.stringContaining("stop all brokers") };
+      await expect.poll(() => findingsOf("b"), waiting).toContainEqual(expect.objectContaining(refusal));
+      expect((await fetch(`${waits.httpUrl}/readyz`)).status).toBe(503);
+      await expectLateWrites();
+    }
+
+    await Promise.all(ids.map((nodeId) => cluster.broker(nodeId).stop()));
+    await Promise.all(ids.map((nodeId) => cluster.restart(nodeId)));
+    await expectAll();
+    const kinds = async () => (await findingsOf("a")).map(({ kind }) => kind);
+    await expect.poll(kinds, waiting).not.toContain("store_migrating");
+    expect(await kinds()).not.toContain("data_damaged");
+    await expectLateWrites();
+    await expectDelete();
     await writer[Symbol.asyncDispose]();
     await expectAll();
+
+    await cluster.broker("c").stop();
+    cluster.sources.set("c", old.path);
+    await expect(cluster.restart("c")).rejects.toThrow("to be of version 3 or earlier, got 5");
   },
 );

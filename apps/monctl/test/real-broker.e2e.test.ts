@@ -123,8 +123,8 @@ describe("with real brokers", { timeout }, () => {
       const result = JSON.parse(stdout);
       const wanted = { dryRun: flags[0] === "--dry-run", keysRemoved: 0, hostsFound: 0 };
       expect([code, result]).toEqual([0, expect.objectContaining(wanted)]);
-      // The host has five keys. The broker adds five of its own once it has stored the host's health.
-      expect([5, 10]).toContain(result.keys);
+      // Only the keys of segments are examined, and nothing has been flushed.
+      expect(result.keys).toBe(0);
     }
     const status = await monctl(["status", "--json", ...at]);
     expect(JSON.parse(status.stdout).store).toMatchObject({

@@ -115,7 +115,7 @@ it("answers all writes when it is closed during a flush", async () => {
   await maker.close();
 });
 
-it("is read the same while it is flushed, by readers that began before (R15)", async () => {
+it("is read the same while it is flushed, by readers that began before (R13)", async () => {
   const options = { generationBytes: 40_000 };
   const store = await openStore(await temporaryDirectory(), { options });
   for (let i = 0; i < 60; i++) await store.write([wide("h", t0 + i * 600_000, i)]);

@@ -6,7 +6,6 @@ import { writeFileSync } from "node:fs";
 import os from "node:os";
 import { parseArgs } from "node:util";
 import { blockMs, type MetricStore, type SampleSelector, selectSamples } from "@mon/store";
-import { newestChunkVersion } from "@mon/store/internal";
 import { PlainRedisStore, RedisStore } from "../src/index.ts";
 import type { RedisLayout } from "../src/servers/store-marks.ts";
 import { RecordedReports, reportsPerBlock } from "./recorded-reports.ts";
@@ -42,7 +41,6 @@ async function withStore<T>(layout: RedisLayout, work: (store: MetricStore) => P
       ? new PlainRedisStore(deps)
       : new RedisStore({
           ...deps,
-          chunkVersion: () => newestChunkVersion,
           options: { chunkCacheBytesMax: 0 },
         });
   await store.open();

@@ -1,4 +1,4 @@
-// Writes and reads on a Redis server of its own. `npm run bench:goals` measures more, beside other clients.
+// Writes and reads on a Redis server of its own.
 import { fragmentFromSamples, Kind } from "@mon/store";
 import { runBenchmark } from "../../../tools/bench/library.ts";
 import { assertStored, BenchServer } from "./server.ts";

@@ -1,7 +1,7 @@
 import { type ServersOptions, serversDefaults } from "./options.ts";
+import type { RedisStoreDeps } from "./packed/store-deps.ts";
 import type { ReportQueueOptions } from "./queue/report-queue.ts";
 import { storeDefaults } from "./store-options.ts";
-import type { RedisStoreDeps } from "./store-parts.ts";
 
 /** The types of these records make the compiler notice a new option. */
 const deps: Record<keyof RedisStoreDeps, 1> = {
@@ -12,9 +12,8 @@ const deps: Record<keyof RedisStoreDeps, 1> = {
     now: 1,
     logger: 1,
     cluster: 1,
-    owns: 1,
-    allowsSegments: 1,
-    chunkVersion: 1,
+    migrates: 1,
+    engine: 1,
     expiry: 1,
   },
   ...{ onEmptied: 1, onDeleted: 1, lastStoreId: 1, lastWrites: 1, onLastWrites: 1 },
@@ -35,6 +34,7 @@ const queue: Record<keyof ReportQueueOptions, 1> = {
     copies: 1,
   },
 };
+const onlyPlain = ["hashTags", "rememberedHosts"];
 
 /**
  * Warns of the options of a store that have no effect, which JavaScript does not check.
@@ -46,7 +46,9 @@ export function checkArguments(store: "RedisStore" | "PlainRedisStore", given: o
   const known: Readonly<Record<string, readonly string[]>> = {
     "": Object.keys(deps),
     servers: [...Object.keys({ ...servers, ...serversDefaults }), ...(isPlain ? ["client"] : [])],
-    options: [...Object.keys(storeDefaults), "maxSeriesPerSource", ...(isPlain ? ["hashTags"] : [])],
+    options: [...Object.keys(storeDefaults), "hashTags"].filter(
+      (name) => isPlain || !onlyPlain.includes(name),
+    ),
     queue: Object.keys(queue),
   };
   const at = (place: string): Record<string, unknown> =>

@@ -1,6 +1,7 @@
 import { KeySpace } from "./keys/key-space.ts";
 import type { ServersOptions } from "./options.ts";
-import { assertRequiredCommands } from "./servers/required-commands.ts";
+import { addedCommands } from "./packed/connection.ts";
+import { assertAllowed, assertRequiredCommands } from "./servers/required-commands.ts";
 import type { RedisLayout } from "./servers/store-marks.ts";
 import { WriteGuard, type WritePolicy } from "./servers/write-guard.ts";
 import { withServers } from "./with-servers.ts";
@@ -21,8 +22,11 @@ export function checkServers(
     const guard = new WriteGuard(store, { servers, isPrimary: async () => false });
     await guard.look();
     const probed = { servers, keys: new KeySpace(prefix), layout, copies: guard.copies };
-    for (const primary of servers.primaries())
+    for (const primary of servers.primaries()) {
       await assertRequiredCommands(probed, primary, AbortSignal.timeout(probeMsMax));
+      if (layout === "packed")
+        await assertAllowed(servers, primary, addedCommands(`${probed.keys.probe(primary.tag)}:none`));
+    }
     return guard.refusals;
   });
 }

@@ -5,9 +5,11 @@
  * @packageDocumentation
  */
 
-export type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
+export type { CleanOptions, CleanResult } from "./cleaning.ts";
 export { readLastUse } from "./last-use.ts";
 export type { ServersOptions } from "./options.ts";
+export { RedisStore, type RedisStoreStats } from "./packed/redis-store.ts";
+export type { RedisStoreDeps } from "./packed/store-deps.ts";
 export type { PlainServersOptions } from "./plain/client-settings.ts";
 export { PlainQueue } from "./plain/plain-queue.ts";
 export {
@@ -16,12 +18,10 @@ export {
   type PlainRedisStoreOptions,
 } from "./plain/plain-store.ts";
 export { ReportQueue } from "./queue/report-queue.ts";
-export { RedisStore, type RedisStoreStats } from "./redis-store.ts";
 export type { ServerFault } from "./servers/server-error.ts";
 export { ServerError } from "./servers/server-error.ts";
 export type { RedisStoreLogger } from "./servers/server-watch.ts";
 export type { Servers, ServersStatus } from "./servers/servers.ts";
 export type { RedisLayout } from "./servers/store-marks.ts";
 export type { RedisStoreOptions } from "./store-options.ts";
-export type { RedisStoreDeps } from "./store-parts.ts";
 export type { TlsOptions } from "./wire/tls-options.ts";

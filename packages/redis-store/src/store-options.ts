@@ -1,20 +1,13 @@
 import { given } from "./given.ts";
-import { assertBucketMs } from "./keys/host-buckets.ts";
 
 /** How a Redis store keeps data. */
 export interface RedisStoreOptions {
   /** The prefix of all keys. Default `monitor`. Stores with different prefixes can share a Redis without interfering. */
   readonly prefix?: string;
   /**
-   * The duration of a bucket, whose fragments share one hash. It must divide 3,600,000 ms, which is the default. With 1, each
-   * timestamp has its own key, which about doubles the server's CPU time and takes 50% more memory until the data is packed. The
-   * value may be changed later: older data remains readable.
-   */
-  readonly bucketMs?: number;
-  /**
-   * How long data is kept, counted from the end of its bucket, not from its arrival. Default 604,800,000 ms (7 days). `Infinity`
-   * keeps data until it is trimmed. A function is called for each bucket of a host, so retention may differ between hosts and
-   * change over time. Existing keys keep their old expiry until the store is cleaned.
+   * How long samples are kept, counted from their timestamps. Default 604,800,000 ms (7 days). `Infinity` keeps them until they are
+   * trimmed. With a function, retention may differ between hosts and change over time. Keys expire with the longest retention, and
+   * `clean` applies shorter or changed ones.
    */
   readonly retentionMs?: number | ((hostId: string) => number);
   /**
@@ -39,35 +32,31 @@ export interface RedisStoreOptions {
   /** The corresponding limit for series that have an `instance` label. Default 1,000,000. */
   readonly maxSeriesPerSource?: number;
   /**
-   * The number of hosts whose series the writer caches. Default 200,000. A write to an evicted host costs an extra round trip.
-   */
-  readonly rememberedHosts?: number;
-  /**
    * How long a host's series and metadata stay in memory after its last report. Default 3,600,000 ms. `pack` checks it. An
    * evicted host takes a few hundred bytes, and is read from Redis again when it reports or is queried.
    */
   readonly hostIdleMs?: number;
   /**
-   * Approximate limit on the memory for the host catalogue that queries use. Default 1 GiB. A host with 20 series that no other
-   * host shares takes about 15 KiB. Above the limit, the quarter of the hosts that reported least recently is evicted, and each
-   * query that needs them reads them from Redis. Idle hosts that queries have used may take half of the limit.
+   * The approximate memory limit for the state of hosts, including those of other processes. Default 1 GiB. At the limit, hosts are
+   * evicted unless they report regularly. When those fill it, samples of new series are refused.
    */
   readonly hostBytesMax?: number;
-  /**
-   * The size of each of the five read caches: listings of hosts, indexes of series lists, fragments, their decoded samples, and pages of
-   * segments. Default 32 MiB; 0 disables them.
-   */
+  /** The size of the cache of segment indexes. The cache of blocks takes half as much again. Default 32 MiB, and at most 1 GiB is used. */
   readonly chunkCacheBytesMax?: number;
 }
 
+/** The options of both layouts. */
+export interface AllStoreOptions extends RedisStoreOptions {
+  /** The number of hosts whose series the writer caches. Default 200,000. A write to an evicted host costs an extra round trip. */
+  readonly rememberedHosts?: number;
+}
+
 /** Options with the defaults filled in. */
-export interface ResolvedStoreOptions
-  extends Required<Omit<RedisStoreOptions, keyof Retentions>>,
-    Retentions {}
+export interface ResolvedStoreOptions extends Required<Omit<AllStoreOptions, keyof Retentions>>, Retentions {}
 
 /** Retention periods in milliseconds. `Infinity` means that nothing expires. */
 export interface Retentions {
-  /** The retention of a host's samples, counted from the end of their bucket. */
+  /** The retention of a host's samples. */
   readonly retentionMs: (hostId: string) => number;
   /** The retention of a host's series and metadata, counted from its newest data. It is at least `retentionMs`. */
   readonly hostRetentionMs: (hostId: string) => number;
@@ -75,10 +64,9 @@ export interface Retentions {
 
 const dayMs = 86_400_000;
 
-/** The default values of {@link RedisStoreOptions}. */
-export const storeDefaults: Readonly<Required<RedisStoreOptions>> = Object.freeze({
+/** The default values of {@link AllStoreOptions}. */
+export const storeDefaults: Readonly<Required<AllStoreOptions>> = Object.freeze({
   prefix: "monitor",
-  bucketMs: 3_600_000,
   retentionMs: 7 * dayMs,
   hostRetentionMs: 30 * dayMs,
   copies: undefined,
@@ -107,9 +95,8 @@ const ranges = {
  *
  * @throws {RangeError} if an option is out of range; the message names the option and its value
  */
-export function resolveStoreOptions(options: RedisStoreOptions = {}): ResolvedStoreOptions {
+export function resolveStoreOptions(options: AllStoreOptions = {}): ResolvedStoreOptions {
   const resolved = { ...storeDefaults, ...given(options) };
-  assertBucketMs(resolved.bucketMs);
   for (const [name, [min, max]] of Object.entries(ranges)) {
     // Object.entries widens the keys of `ranges` to string.
     const value = resolved[name as keyof typeof ranges];

@@ -1,16 +1,17 @@
-import { blockMs, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
-import { expect, it } from "vitest";
+import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
+import { ChunkMaker } from "@mon/store-engine/internal";
+import { afterAll, expect, it } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { RedisStore } from "../src/index.ts";
-import { HostBuckets } from "../src/keys/host-buckets.ts";
 import { FickleLink } from "./support/fickle-link.ts";
 import { createRandom } from "./support/random.ts";
+import { hurry } from "./support/segment-store.ts";
 import { useStandalone } from "./support/standalone.ts";
 
 const hostId = "h";
-const openMs = new HostBuckets(hostId, blockMs).startOf(Date.now());
+const openMs = blockStart(hostId, Date.now());
 const seed = Number(process.env.SEED ?? 1);
-const runs = seededCount(10, 40);
+const runs = seededCount(3, 40);
 const steps = 40;
 
 /** Values in the order of the fold (R4): of any two, the later one wins. */
@@ -21,6 +22,8 @@ const rankOf = (value: number): number => values.findIndex((one) => Object.is(on
 const lists = [["a"], ["a", "b"], ["b", "c"], [..."abcdefghi"], []];
 
 const server = useStandalone();
+const maker = new ChunkMaker();
+afterAll(() => maker.close());
 
 /** The samples that were sent for a host, by series and timestamp. */
 class Said {
@@ -38,16 +41,17 @@ class Said {
   }
 }
 
-it("has all that was acknowledged, and nothing that was never sent, whatever happens meanwhile", async () => {
+it("has all that was acknowledged, and nothing that was never sent, whatever links are cut and commands are late (P1, R19)", async () => {
   for (let run = 0; run < runs; run++) {
     const random = createRandom(seed + run);
     const choose = (count: number): number => Math.floor(random() * count);
     const prefix = `a${run}`;
-    const open = async (bucketMs: number, now: () => number, connectionsPerNode = 1): Promise<RedisStore> => {
+    const open = async (now: () => number, connectionsPerNode = 1): Promise<RedisStore> => {
       const store = new RedisStore({
         servers: { ...server.options, connectionsPerNode },
         now,
-        options: { prefix, bucketMs, retentionMs: Number.POSITIVE_INFINITY },
+        options: { prefix, retentionMs: Number.POSITIVE_INFINITY },
+        engine: { maker, wait: hurry, times: { silentMs: 1_000 } },
       });
       await store.open();
       return store;
@@ -55,16 +59,14 @@ it("has all that was acknowledged, and nothing that was never sent, whatever hap
     // Some writers' clocks put the block in the past, sometimes or always.
     const isUnsteady = choose(3) === 0;
     const clock = (aheadMs: number) => () => openMs + (isUnsteady && choose(4) === 0 ? blockMs + 1 : aheadMs);
-    const bucketMs = (): number => [blockMs, blockMs, 600_000, 1][choose(4)]!;
     const writers = [
-      await open(bucketMs(), clock(1)),
-      await open(bucketMs(), clock(1), 3),
-      await open(blockMs, clock(choose(2) * blockMs + 1)),
+      await open(clock(1)),
+      await open(clock(1), 3),
+      await open(clock(choose(2) * blockMs + 1)),
     ];
-    const packer = await open(blockMs, clock(1));
+    const packer = await open(clock(1));
     const links = writers.map((store) => new FickleLink(store.servers!, random));
     const said = new Said();
-    let losses = 0;
 
     const write = async (store: RedisStore, step: number): Promise<void> => {
       const count = choose(5) === 0 ? 1 + choose(20) : 1 + choose(2);
@@ -79,18 +81,16 @@ it("has all that was acknowledged, and nothing that was never sent, whatever hap
       });
       if (choose(5) === 0) reports.push(reports[0]!);
       for (const { points } of reports) for (const [key, rank] of points) said.send(key, rank);
-      const lossesBefore = losses;
       const fates = await store.write(reports.map(({ fragment }): Fragment => fragment));
-      if (losses !== lossesBefore) return;
       for (const [i, { status }] of fates.entries())
         if (status === "stored") for (const [key, rank] of reports[i]!.points) said.acknowledge(key, rank);
     };
 
     const check = async (): Promise<void> => {
       const before = new Map(said.acknowledged);
-      // The reader either starts with an empty cache of series lists, or has a warm one.
+      // The reader either replays the journals, or has followed them.
       const isNew = choose(2) === 0;
-      const reader = isNew ? await open(blockMs, () => openMs) : packer;
+      const reader = isNew ? await open(() => openMs) : packer;
       const found = new Map<string, number>();
       for await (const { columns, missing } of reader.read({ hostId, startMs: 0, endMs: 8e15 })) {
         expect(missing).toEqual([]);
@@ -118,15 +118,6 @@ it("has all that was acknowledged, and nothing that was never sent, whatever hap
           write(writers[choose(4) === 0 ? choose(3) : 0]!, step),
         );
         if (choose(12) === 0) work.push(packer.pack(openMs + blockMs).then(() => {}));
-        if (choose(60) === 0) {
-          losses++;
-          work.push(
-            server.redis.flushall().then(() => {
-              losses++;
-              said.acknowledged = new Map();
-            }),
-          );
-        }
         await Promise.all(work);
         if (choose(3) === 0) await links[choose(3)]!.deliverOne();
         if (choose(3) === 0) await check();

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { blockMs, blockStart, fragmentFromSamples, Kind, type WriteFate } from "@mon/store";
+import { blockStart, fragmentFromSamples, Kind, type WriteFate } from "@mon/store";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
@@ -8,7 +8,6 @@ import { Script } from "../src/servers/script.ts";
 import { commandsOf } from "../src/servers/server-commands.ts";
 import { slotOf } from "../src/servers/slot.ts";
 import { StoreMarks } from "../src/servers/store-marks.ts";
-import { replaceScript } from "../src/write/scripts.ts";
 import {
   admin,
   batch,
@@ -184,14 +183,12 @@ test("TRYAGAIN: a transaction over keys on both sides waits until the slot is wh
   expect(await pending).toMatchObject({ replies: [4] });
 });
 
-test("the newest value of a host whose slot is moving stays, also with several writers", async () => {
-  const { migration } = await openWithMigration("h", [], 16);
+test("the newest value of a host stays while the slot of the manifest is moving, also with several writers", async () => {
+  const { migration } = await openWithMigration("m", [], 16);
   const blockStartMs = blockStart("h", Date.now());
-  // With one-minute buckets, the latest pointers are in another bucket than their fragments.
   const store = new RedisStore({
     servers: optionsOf(deployment),
     now: () => blockStartMs + 1,
-    options: { bucketMs: 60_000 },
   });
   await store.open();
   onTestFinished(() => store.close());
@@ -207,57 +204,6 @@ test("the newest value of a host whose slot is moving stays, also with several w
   const [host] = await store.latest(["h"]);
   expect(host?.lastSeenMs).toBeGreaterThanOrEqual(blockStartMs + 60_003);
   await migration.finish();
-});
-
-test("a block is packed while an earlier one of its host is on its way: the newest values of that stay", async () => {
-  const hostId = "settled";
-  const { migration, slot } = await openWithMigration(hostId);
-  const firstMs = blockStart(hostId, Date.now()) - 3 * blockMs;
-  let nowMs = firstMs;
-  const openStore = async (): Promise<RedisStore> => {
-    const store = new RedisStore({
-      servers: optionsOf(deployment),
-      now: () => nowMs,
-      options: { prefix: "moving" },
-      owns: ({ blockStartMs }) => blockStartMs > firstMs,
-    });
-    await store.open();
-    onTestFinished(() => store.close());
-    return store;
-  };
-  const store = await openStore();
-  const write = async (timestampMs: number, name: string, value: number): Promise<void> => {
-    const fragment = fragmentFromSamples(hostId, timestampMs, [
-      { name, labels: [], kind: Kind.gauge, value, flags: 0 },
-    ]);
-    expect(await store.write([fragment])).toMatchObject([{ status: "stored" }]);
-  };
-  await write(firstMs, "early", 7);
-  nowMs = firstMs + blockMs;
-  // Enough samples for the chunk to have separate columns. Otherwise a key is missing, and the script has to wait.
-  for (let i = 0; i < 1_000; i++) await write(nowMs + i, "late", Math.sin(i) * i);
-  const packer = await openStore();
-  const servers = packer.servers!;
-  const send = servers.send.bind(servers);
-  servers.send = async (batches) => {
-    if (Buffer.from(batches[0]!.commands).includes(replaceScript.sha)) {
-      await migration.begin();
-      const keys = (await admin(
-        migration.source,
-        "CLUSTER",
-        "GETKEYSINSLOT",
-        String(slot),
-        "100",
-      )) as Uint8Array[];
-      for (const key of keys.map(textOf))
-        if (key !== `moving:metrics:{${hostId}}:${firstMs}`) await migration.move(key);
-    }
-    return send(batches);
-  };
-  expect((await packer.pack(firstMs + 2 * blockMs)).blocks).toBe(1);
-  await migration.finish();
-  const [host] = await (await openStore()).latest([hostId]);
-  expect(host?.samples.map(({ name }) => name).sort()).toEqual(["early", "late"]);
 });
 
 test("a slot that moves on and on under load: nothing acknowledged is lost, nothing done twice that may not be", async () => {

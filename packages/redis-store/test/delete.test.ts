@@ -56,20 +56,23 @@ async function valuesOf(store: MetricStore, range = allTime): Promise<Record<str
   return values;
 }
 
-/** Runs `other` in full before a round trip of `work`. @returns false when `work` has fewer round trips */
+/** Starts `other` before a round trip of `work`, which waits until that has ended or needs the lock of `work`. @returns false when `work` has fewer round trips */
 async function interrupted(
   servers: Servers,
   trip: number,
   work: () => Promise<unknown>,
   other: () => Promise<unknown>,
+  isBlocked: () => Promise<void>,
 ): Promise<boolean> {
   let trips = 0;
   let running: Promise<unknown> | undefined;
   const held =
     <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) =>
     async (...args: Args): Promise<Result> => {
-      if (trips++ === trip) running = other();
-      await running;
+      if (trips++ === trip) {
+        running = other();
+        await Promise.race([running, isBlocked()]);
+      }
       return await call(...args);
     };
   const direct = { send: servers.send.bind(servers), read: servers.read.bind(servers) };
@@ -80,23 +83,36 @@ async function interrupted(
   return running !== undefined;
 }
 
+/** Resolves after some more writes to the servers. A process that waits for the lock keeps asking for it. */
+async function tripsOf(servers: Servers, count: number): Promise<void> {
+  const { send } = servers;
+  const { promise, resolve } = Promise.withResolvers<void>();
+  servers.send = (...args) => {
+    if (--count === 0) resolve();
+    return send.apply(servers, args);
+  };
+  await promise;
+}
+
 const races = [
-  ["delete", "packing", "segments"],
-  ["packing", "delete", "segments"],
-  ["delete", "packing", "chunks"],
-  ["packing", "delete", "chunks"],
+  ["delete", "packing"],
+  ["packing", "delete"],
 ] as const;
 
 it.each(process.env.MON_TEST === "full" ? races : races.slice(0, 1))(
-  "deleted samples do not return when a %s interrupts a %s at any step, with %s (P9)",
-  async (second, first, form) => {
+  "deleted samples do not return when a %s interrupts a %s at any step (P9)",
+  async (second, first) => {
     const prefix = `d${prefixes++}`;
-    const deps = { allowsSegments: () => form === "segments", cluster: () => "c1" };
+    const deps = { cluster: () => "c1" };
     const [deleter, packer] = [await open(prefix, deps), await open(prefix, deps)];
     // Each round has a day of its own, and trims the one before.
-    for (let trip = 0; ; trip++) {
-      expect(trip).toBeLessThan(50);
-      const day = { startMs: startMs + trip * 24 * blockMs, endMs: startMs + (trip + 1) * 24 * blockMs - 1 };
+    for (let round = 0; ; round++) {
+      const trip = round * (process.env.MON_TEST === "full" ? 1 : 7);
+      expect(trip).toBeLessThan(200);
+      const day = {
+        startMs: startMs + round * 24 * blockMs,
+        endMs: startMs + (round + 1) * 24 * blockMs - 1,
+      };
       const range = { startMs: day.startMs + 2 * stepMs, endMs: day.startMs + 9 * stepMs };
       await packer.trim(day.startMs);
       await packer.write(reports([0, 2, 4, 6, 8, 10], day.startMs));
@@ -107,7 +123,8 @@ it.each(process.env.MON_TEST === "full" ? races : races.slice(0, 1))(
         packing: () => packer.pack(day.endMs + 1),
       };
       const { servers } = first === "delete" ? deleter : packer;
-      if (!(await interrupted(servers!, trip, work[first], work[second])))
+      const isBlocked = () => tripsOf((first === "delete" ? packer : deleter).servers!, 12);
+      if (!(await interrupted(servers!, trip, work[first], work[second], isBlocked)))
         return expect(trip).toBeGreaterThan(3);
       await work.packing();
       expect([trip, await valuesOf(packer, day)]).toEqual([trip, { up: steps, wrong: [0, 1, 10, 11] }]);
@@ -139,14 +156,14 @@ it("a delete ends when the other standalone brokers have heard of it (R9)", asyn
   expect(onDeleted).toHaveBeenCalledOnce();
 });
 
-it.each(["fragments", "segments"])(
-  "hides expired series in %s at once, and removes them day by day",
+it.each(["the journal", "segments"])(
+  "hides expired series in %s from the next cleaning on, and removes them",
   async (form) => {
     const dayMs = 24 * blockMs;
     const rules = [{ selectors: deletionOf().selectors, retentionMs: dayMs }];
     const retention = new SeriesRetention([{ retentionMs: 400 * dayMs, rules }]);
     let expiry: Expiry | undefined;
-    const prefix = `expiry-${form}`;
+    const prefix = `d${prefixes++}`;
     const [store, unfiltered] = [await open(prefix, { expiry: () => expiry }), await open(prefix)];
     // One sample is on the first day, and two are on the second.
     const up = [8, 104, 144];
@@ -156,17 +173,16 @@ it.each(["fragments", "segments"])(
     const { last } = (await store.askChanges())!;
     expiry = new Expiry(retention, startMs + 120 * stepMs + dayMs);
     expect((await store.askChanges())!.changedAfter(last)).toBeUndefined();
-    expect(await valuesOf(store)).toEqual({ up, wrong: [144] });
-    const [host] = await collect(store.select({ range: allTime }));
-    expect(host!.runs.map(({ values }) => values.length).sort()).toEqual([1, 3]);
     await store.clean({ isDry: true });
     expect(await valuesOf(unfiltered)).toEqual({ up, wrong: up });
     await store.clean();
-    expect(await valuesOf(unfiltered)).toEqual({ up, wrong: [104, 144] });
+    expect(await valuesOf(store)).toEqual({ up, wrong: [144] });
+    const [host] = await collect(store.select({ range: allTime }));
+    expect(host!.runs.map(({ values }) => values.length).sort()).toEqual([1, 3]);
 
     expiry = new Expiry(retention, startMs + 4 * dayMs);
-    expect(await store.latest([hostId])).toMatchObject([{ samples: [{ name: "up" }] }]);
     expect(await store.clean()).toMatchObject({ seriesRemoved: 1 });
+    expect(await store.latest([hostId])).toMatchObject([{ samples: [{ name: "up" }] }]);
     expect(await valuesOf(unfiltered)).toEqual({ up });
     expect(await collect(store.series({}))).toMatchObject([{ series: [{ name: "up" }] }]);
   },

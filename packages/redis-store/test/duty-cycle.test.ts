@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { DutyCycle, type DutyCycleClock } from "../src/upkeep/duty-cycle.ts";
+import { DutyCycle, type DutyCycleClock } from "../src/plain/duty-cycle.ts";
 
 /** A clock that only work and pauses advance. Pauses can be made to overrun. */
 class WorkClock implements DutyCycleClock {
@@ -28,24 +28,6 @@ it("rests the longer the more a piece of work took, and not for ever", async () 
   const dutyCycle = new DutyCycle({ restsPerWork: 4, restMsMax: 2_000, clock });
   for (const tookMs of [1, 100, 60_000]) await dutyCycle.step(clock.work(tookMs));
   expect(clock.rests).toEqual([4, 400, 2_000]);
-});
-
-it("goes on at once while nothing else is to be done, unless others have the processor", async () => {
-  const clock = new WorkClock();
-  let isBusy = true;
-  const dutyCycle = new DutyCycle({ restsPerWork: 3, restMsMax: 1_000, isBusy: () => isBusy, clock });
-  await dutyCycle.step(clock.work(10));
-  isBusy = false;
-  await dutyCycle.step(clock.work(20));
-  expect(clock.rests).toEqual([30]);
-  isBusy = true;
-  clock.lateMs = 50;
-  await dutyCycle.step(clock.work(30));
-  isBusy = false;
-  clock.lateMs = 0;
-  await dutyCycle.step(clock.work(40));
-  await dutyCycle.step(clock.work(50));
-  expect(clock.rests).toEqual([30, 90, 120]);
 });
 
 it("begins nothing more once it is called off", async () => {

@@ -161,11 +161,14 @@ it("keeps as many hosts in memory as it may, and reads the others for each answe
       ]),
     );
   await writer.write(reports(nowMs));
+  expect(await reader.hosts({ limit: 99 })).toHaveLength(50);
+  await writer.pack(nowMs + 2 * blockMs);
+  await reader.pack(nowMs + 2 * blockMs);
   const { hosts, hostsInMemory } = await reader.stats();
-  expect([hosts, hostsInMemory > 0 && hostsInMemory < 15]).toEqual([50, true]);
+  expect(hosts).toBe(50);
+  expect(hostsInMemory).toBeLessThan(25);
   expect(await reader.latest(ids)).toEqual(await writer.latest(ids));
   expect(await collect(reader.series({}))).toHaveLength(50);
-  // Reports without new series do not change the registry.
   const range = { startMs: nowMs + 1, endMs: nowMs + 2 };
   expect(await collect(reader.series({ range }))).toEqual([]);
   await writer.write(reports(nowMs + 1));

@@ -3,12 +3,11 @@ import type { Loss } from "@mon/store/internal";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { PlainRedisStore } from "../src/index.ts";
-import { SegmentStore } from "../src/segment-store/segment-store.ts";
+import { PlainRedisStore, RedisStore } from "../src/index.ts";
 import type { LastWrites } from "../src/servers/write-marks.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";
 
-type Store = SegmentStore | PlainRedisStore;
+type Store = RedisStore | PlainRedisStore;
 
 /** What a process saves for the next one. */
 interface Saved {
@@ -42,7 +41,7 @@ async function write(store: Store, timestampMs = Date.now()): Promise<void> {
 }
 
 describe.each([
-  ["packed", SegmentStore],
+  ["packed", RedisStore],
   ["plain", PlainRedisStore],
 ])("with the %s layout (R27)", (_, Layout) => {
   async function open(deployment: RedisDeployment, saved: Saved): Promise<Store> {

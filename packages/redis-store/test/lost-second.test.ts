@@ -2,7 +2,6 @@ import { blockStart, fragmentFromSamples, Kind } from "@mon/store";
 import { expect, test } from "vitest";
 import { startDeployment, withoutAof } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { slotOf } from "../src/servers/slot.ts";
 import { admin, openStore } from "./support/servers.ts";
 
 test("series that are new after a server has lost its last second are known to readers that had seen that second", async () => {
@@ -10,11 +9,6 @@ test("series that are new after a server has lost its last second are known to r
   const [server] = deployment.servers;
   const writer = await openStore(deployment);
   const reader = await openStore(deployment);
-  const servers = reader.servers!;
-  const incarnation = servers.incarnation.bind(servers);
-  // Idle links to a server may notice only later that it is gone.
-  const asked = slotOf("0");
-  servers.incarnation = (slot, purpose) => (slot === asked ? incarnation(slot, purpose) : 1);
   let timestampMs = blockStart("h", Date.now());
   const write = async (name: string): Promise<void> => {
     const sample = { name, labels: [], kind: Kind.gauge, value: 1, flags: 0 };
@@ -33,6 +27,5 @@ test("series that are new after a server has lost its last second are known to r
   await server!.kill();
   await server!.start();
   await write("later");
-  await until("the reader's link", () => servers.incarnation(asked, "read") > 0);
-  expect(await names()).toContain("later");
+  await until("the new series", async () => (await names().catch((): string[] => [])).includes("later"));
 });

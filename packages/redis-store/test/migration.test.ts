@@ -1,10 +1,11 @@
+import { readFile } from "node:fs/promises";
 import { blockStart, type Deletion, StoreError } from "@mon/store";
 import { createBackup, verifyBackup } from "@mon/store/backup";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { RedisStore } from "../src/index.ts";
-import type { SegmentStore, SegmentStoreDeps } from "../src/segment-store/segment-store.ts";
+import { checkServers } from "../src/check-servers.ts";
+import type { RedisStore, RedisStoreDeps } from "../src/index.ts";
 import { oldKey, putChunk, putFragment, putHost } from "./support/old-layout.ts";
 import { createStore, dayMs, hourMs, hurry, report, store, valuesOf } from "./support/segment-store.ts";
 import { useStandalone } from "./support/standalone.ts";
@@ -30,11 +31,11 @@ beforeEach(async () => {
   await putHost(redis, report("h", nowMs - 6, { a: 4 }), { os: "linux" });
 });
 
-function create(deps: Partial<SegmentStoreDeps> = {}): SegmentStore {
+function create(deps: Partial<RedisStoreDeps> = {}): RedisStore {
   return createStore({ servers: server.options, migrates: true, engine: { wait: hurry }, ...deps });
 }
 
-async function migrate(deps?: Partial<SegmentStoreDeps>): Promise<SegmentStore> {
+async function migrate(deps?: Partial<RedisStoreDeps>): Promise<RedisStore> {
   const migrated = create(deps);
   await migrated.open();
   await migrated.waitForMigration();
@@ -99,9 +100,8 @@ it("moves samples, last values and metadata, deletes the old keys, and locks ear
   expect(migrated.storeId).toBe("old");
   expect(await migrated.lossRecords()).toEqual([]);
   expect(await oldKeys()).toEqual([]);
-  await expect(new RedisStore({ servers: server.options, now: Date.now }).open()).rejects.toMatchObject({
-    code: "STORE_VERSION_UNKNOWN",
-  });
+  // Earlier releases refuse a version above 4.
+  expect(JSON.parse((await server.redis.get(markKey))!)).toMatchObject({ version: 5 });
 });
 
 it.each([
@@ -140,6 +140,10 @@ it("names the commands that its user lacks before it changes anything", async ()
     code: "STORE_UNUSABLE",
     message: expect.stringContaining("+getrange +rpushx"),
   });
+  const policy = { prefix: "monitor", copies: undefined, acceptsLoss: true, requiresPersistence: false };
+  await expect(
+    checkServers({ ...server.options, username: "earlier", password: "x" }, policy),
+  ).rejects.toThrow("+getrange +rpushx");
   expect(await dump()).toEqual(before);
 });
 
@@ -154,14 +158,14 @@ it("accepts writes at once, moves the newest data first, and is partial only for
   expect(await collect(held.read({ hostId: "h", ...earlier }))).toMatchObject([{ missing: unmoved }]);
   expect(await collect(held.series({ range: earlier }))).toMatchObject([{ hostId: "h" }]);
   expect(await held.snapshot({ selectors: [[]], range: earlier })).toBeUndefined();
-  expect((await held.stats()).warnings).toEqual(unmoved);
+  expect((await held.stats()).migration).toEqual(unmoved[0]);
   const backUp = () => verifyBackup(createBackup(held, { createdAtMs: 0, monVersion: "" }));
   await expect(backUp()).rejects.toThrow("still being moved");
 
   release();
   await held.waitForMigration();
   expect(await valuesOf(held)).toEqual({ ...all, "h a": [1, 2, 3, 4, 5] });
-  expect((await held.stats()).warnings).toEqual([]);
+  expect((await held.stats()).migration).toBeUndefined();
   expect(await backUp()).toMatchObject({ partitionsDamaged: 0 });
 });
 
@@ -283,34 +287,16 @@ it("moves the data of a full server", async () => {
   }
 });
 
-it("has the same hosts, series, last values and samples as the old store had", async () => {
-  await server.redis.flushall();
-  const old = new RedisStore({ servers: server.options, now: Date.now, options: { bucketMs: 600_000 } });
-  await old.open();
-  const write = (fromMs: number, count: number) =>
-    store(
-      old,
-      ...["h", "i"].flatMap((hostId) =>
-        Array.from({ length: count }, (_, i) =>
-          report(hostId, fromMs + 120_000 * i, {
-            a: i % 7 === 0 ? Number.NaN : Math.sin(i),
-            [`m${i % 3}`]: i % 2,
-          }),
-        ),
-      ),
+it("moves the segments that version 3 wrote", async () => {
+  const fixture = await readFile(new URL("fixtures/packed-3.json", import.meta.url), "utf8");
+  for (const [name, ...args] of JSON.parse(fixture) as string[][])
+    await server.redis.call(name!, ...args.map((argument) => Buffer.from(argument, "base64")));
+  const migrated = await migrate({ options: { prefix: "fixture", retentionMs: Number.POSITIVE_INFINITY } });
+  const valuesOfSeries = (n: number): number[] =>
+    Array.from({ length: 66 }, (_, scrape) =>
+      (scrape + n) % 3 === 0 ? 0 : ((scrape * 7_919 + n) % 1_009) + 1,
     );
-  await write(nowMs - 2 * dayMs, 1_400);
-  await old.pack(nowMs - hourMs);
-  await write(nowMs - 3 * hourMs + 1, 90);
-  await old.setMetadata("only-described", { a: "ü" });
-  const contentOf = async (one: RedisStore | SegmentStore) => ({
-    hosts: await one.hosts({ limit: 9 }),
-    latest: await one.latest(["h", "i"]),
-    metrics: await one.metrics({}),
-    values: await valuesOf(one),
-  });
-  const expected = await contentOf(old);
-  await old.close();
-  expect(await contentOf(await migrate())).toEqual(expected);
-  expect(await oldKeys()).toEqual([]);
+  expect(await valuesOf(migrated)).toEqual(
+    Object.fromEntries(Array.from({ length: 10 }, (_, n) => [`web-1 m_${n}`, valuesOfSeries(n)])),
+  );
 });

@@ -4,10 +4,10 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
 import { manifestTag } from "../src/engine/engine-keys.ts";
+import type { RedisStore } from "../src/index.ts";
 import { KeySpace, queuePartitions } from "../src/keys/key-space.ts";
 import * as queueScripts from "../src/queue/queue-scripts.ts";
 import { ReportQueue } from "../src/queue/report-queue.ts";
-import type { SegmentStore } from "../src/segment-store/segment-store.ts";
 import { openStore, report, store, valuesOf } from "./support/segment-store.ts";
 import { admin, open, optionsOf, textOf } from "./support/servers.ts";
 import { migrationOf } from "./support/slot-migration.ts";
@@ -21,7 +21,7 @@ beforeAll(async () => {
 afterAll(() => deployment?.stop());
 
 /** Opens a store that reads every segment from the servers. A warning, as of a reopening, fails the test. */
-function openUncached(prefix: string): Promise<SegmentStore> {
+function openUncached(prefix: string): Promise<RedisStore> {
   return openStore({
     servers: optionsOf(deployment),
     options: { prefix, chunkCacheBytesMax: 0 },

@@ -96,11 +96,11 @@ test.for<[ServersOptions, string]>([
 test("an option that is undefined, as it comes from an environment, has its default", () => {
   const unset = {
     prefix: undefined,
-    bucketMs: undefined,
+    hostIdleMs: undefined,
     retentionMs: undefined,
   } as object as RedisStoreOptions;
-  const { prefix, bucketMs, retentionMs } = resolveStoreOptions(unset);
-  expect([prefix, bucketMs, retentionMs("h")]).toEqual(["monitor", 3_600_000, 604_800_000]);
+  const { prefix, hostIdleMs, retentionMs } = resolveStoreOptions(unset);
+  expect([prefix, hostIdleMs, retentionMs("h")]).toEqual(["monitor", 3_600_000, 604_800_000]);
 });
 
 test("no error repeats a password", () => {

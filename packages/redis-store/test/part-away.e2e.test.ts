@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
 import { manifestTag } from "../src/engine/engine-keys.ts";
-import type { SegmentStore } from "../src/segment-store/segment-store.ts";
+import type { RedisStore } from "../src/index.ts";
 import { ServerError } from "../src/servers/server-error.ts";
 import { slotOf } from "../src/servers/slot.ts";
 import { whenAvailable } from "./support/engine-process.ts";
@@ -21,7 +21,7 @@ async function startShards(): Promise<RedisDeployment> {
   return deployment;
 }
 
-function openOn(deployment: RedisDeployment): Promise<SegmentStore> {
+function openOn(deployment: RedisDeployment): Promise<RedisStore> {
   return openStore({
     servers: optionsOf(deployment),
     options: { chunkCacheBytesMax: 0, retentionMs: 99 * dayMs },
@@ -30,14 +30,14 @@ function openOn(deployment: RedisDeployment): Promise<SegmentStore> {
 }
 
 /** Waits until a store has stopped waiting for a failover. */
-async function partialValuesOf(source: SegmentStore): Promise<Record<string, unknown[]>> {
+async function partialValuesOf(source: RedisStore): Promise<Record<string, unknown[]>> {
   return await whenAvailable(() => valuesOf(source));
 }
 
 /** Writes one segment for each day until all shards have some. @returns the values, and those on the manifest's shard */
 async function fillShards(
   { servers }: RedisDeployment,
-  writer: SegmentStore,
+  writer: RedisStore,
 ): Promise<{ all: number[]; withManifest: number[] }> {
   const blobs = (): Promise<number[]> =>
     Promise.all(servers.map(async (one) => ((await admin(one, "KEYS", "monitor:blob:*")) as []).length));

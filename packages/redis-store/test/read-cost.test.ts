@@ -32,12 +32,11 @@ async function bytesReadBy(work: () => Promise<unknown>): Promise<number> {
   return (await sent()) - before;
 }
 
-describe.each([RedisStore, PlainRedisStore])("$name", (Store) => {
+describe("the plain layout", () => {
   it("finds the next samples, and lists only hosts that have some in a range", async () => {
-    await using store = new Store({ servers: server.options, now: Date.now });
+    await using store = new PlainRedisStore({ servers: server.options, now: Date.now });
     await store.open();
     await store.write([report("old", earlyMs, "a"), report("old", nowMs, "a"), report("new", nowMs, "b")]);
-    await store.pack(nowMs);
     const next = (startMs: number, hostIds?: string[]) =>
       store.nextSampleMs({ range: { ...allTime, startMs }, ...(hostIds && { hostIds }) });
     const isJustBefore = (atMs: number) => (foundMs: number) => foundMs <= atMs && foundMs > atMs - blockMs;
@@ -51,9 +50,7 @@ describe.each([RedisStore, PlainRedisStore])("$name", (Store) => {
     expect(await listed(store, selector)).toEqual(["old a"]);
     expect(await store.metrics(selector)).toMatchObject([{ name: "a" }]);
   });
-});
 
-describe("the plain layout", () => {
   it("omits a host's series that began after a range", async () => {
     await using store = new PlainRedisStore({ servers: server.options, now: Date.now });
     await store.open();
@@ -82,4 +79,14 @@ describe("the plain layout", () => {
     });
     expect(bytes).toBeLessThan(50_000);
   });
+});
+
+it("the packed layout lists only hosts that have samples in a range", async () => {
+  await using store = new RedisStore({ servers: server.options, now: Date.now });
+  await store.open();
+  await store.write([report("old", earlyMs, "a"), report("old", nowMs, "a"), report("new", nowMs, "b")]);
+  await store.pack(nowMs);
+  const selector = { range: { startMs: 0, endMs: earlyMs }, checksRange: true };
+  expect(await listed(store, selector)).toEqual(["old a"]);
+  expect(await store.metrics(selector)).toMatchObject([{ name: "a" }]);
 });

@@ -1,8 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, serversOf, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { PlainRedisStore } from "../src/index.ts";
-import { SegmentStore } from "../src/segment-store/segment-store.ts";
+import { PlainRedisStore, RedisStore } from "../src/index.ts";
 import { admin } from "./support/servers.ts";
 
 const timeout = 300_000;
@@ -14,7 +13,7 @@ async function openLayouts(
   login = {},
 ): Promise<(ofPacked: object, ofPlain?: object) => Promise<void>> {
   const servers = { ...serversOf(deployment), ...login, refreshIntervalMs: 500 };
-  const stores = [SegmentStore, PlainRedisStore].map(
+  const stores = [RedisStore, PlainRedisStore].map(
     (Store) => new Store({ servers, now: Date.now, options: { prefix: Store.name } }),
   );
   for (const store of stores) {

@@ -1,11 +1,10 @@
-import { fragmentFromSamples, Kind } from "@mon/store";
+import { fragmentFromSamples } from "@mon/store";
 import { allTime } from "@mon/store/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
 import { PlainRedisStore, RedisStore } from "../src/index.ts";
-import { registerScript } from "../src/write/scripts.ts";
 import { admin, batch, open, optionsOf, send, serverAt, textOf } from "./support/servers.ts";
 
 let deployment: RedisDeployment;
@@ -73,17 +72,25 @@ test.each([
     await using store = new Store({
       servers: { ...optionsOf(deployment), commandTimeoutMs: 600_000 },
       now: Date.now,
-      options: { prefix: layout, copies: 3 },
+      options: { prefix: layout, copies: 3, ...(layout === "packed" && { chunkCacheBytesMax: 0 }) },
     });
     await store.open();
     await store.write([fragmentFromSamples("a", Date.now(), [{ name: "v", value: 1 }])]);
+    await store.pack(allTime.endMs);
     const ageMsMax = 3_000;
+    const segmentReads = async (): Promise<string | undefined> =>
+      /cmdstat_getrange:calls=\d+/.exec(
+        textOf(await admin(deployment.servers[0]!, "INFO", "commandstats")),
+      )?.[0];
     const readFromReplicas = async (): Promise<void> => {
       for (let i = 0; i < 4; i++) {
         await until("a read from a replica", async () => {
+          const before = await segmentReads();
           const slices = await collect(store.read({ hostId: "a", ...allTime, ageMsMax }));
           expect(slices.flatMap(({ columns }) => columns)).toHaveLength(1);
-          return slices.some(({ ageMs = 0 }) => ageMs > 0);
+          return layout === "packed"
+            ? (await segmentReads()) === before
+            : slices.some(({ ageMs = 0 }) => ageMs > 0);
         });
       }
     };
@@ -134,28 +141,4 @@ test("a replica's age is that of its data, though it hears from its primary all 
     const { value, ageMs } = await read(name);
     return value === "new" && ageMs < 2_000;
   });
-});
-
-test("a new host is acknowledged when all copies know of it: else it would be missing from lists after a failover", async () => {
-  const [primary, ...replicas] = deployment.servers;
-  const store = new RedisStore({
-    servers: { ...optionsOf(deployment), waitTimeoutMs: 100 },
-    now: Date.now,
-    options: { copies: 3 },
-  });
-  await store.open();
-  onTestFinished(() => store.close());
-  const servers = store.servers!;
-  const send = servers.send.bind(servers);
-  servers.send = async (batches, options) => {
-    if (Buffer.from(batches[0]!.commands).includes(registerScript.sha)) {
-      // All servers have the fragment now. Later writes reach only the primary.
-      for (const replica of replicas) replica.signal("SIGSTOP");
-      await admin(primary!, "CLIENT", "KILL", "TYPE", "replica");
-    }
-    return send(batches, options);
-  };
-  const sample = { name: "a", labels: [], kind: Kind.gauge, value: 1, flags: 0 };
-  const [fate] = await store.write([fragmentFromSamples("new", Date.now(), [sample])]);
-  expect(fate).toMatchObject({ status: "retry" });
 });

@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { addLeastUsers, deniedBy, leastUsers } from "../../../tools/harness/redis/least-acl.ts";
 import { until } from "../../../tools/harness/until.ts";
-import { addedCommands } from "../src/segment-store/connection.ts";
 import { putChunk, putFragment, putHost } from "./support/old-layout.ts";
 import { dayMs, hurry, openStore, report, store, valuesOf } from "./support/segment-store.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";
@@ -36,7 +35,7 @@ describe.each([
     );
   }
 
-  it("the manual's user, with the added commands, migrates a store and uses all of it", async () => {
+  it("the manual's user migrates a store and uses all of it", async () => {
     const { port } = deployment.servers[0]!;
     const redis = kind === "cluster" ? new Cluster([{ host: "127.0.0.1", port }]) : new Redis({ port });
     onTestFinished(() => redis.disconnect());
@@ -46,14 +45,6 @@ describe.each([
       await putHost(redis, report(hostId, nowMs - 1, { a: 2, b: 2 }));
     }
     await addLeastUsers(deployment, "packed");
-    for (const server of deployment.servers)
-      await admin(
-        server,
-        "ACL",
-        "SETUSER",
-        leastUsers.username,
-        ...addedCommands("").map(([name]) => `+${name}`),
-      );
     const deps = { servers: { ...optionsOf(deployment), ...leastUsers }, options: uncached };
     const first = await openStore({ ...deps, migrates: true, engine: { wait: hurry } });
     await first.waitForMigration();

@@ -3,8 +3,8 @@ import { createBackup, restoreBackup } from "@mon/store/backup";
 import { allTime, Expiry, SeriesRetention } from "@mon/store/internal";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { until } from "../../../tools/harness/until.ts";
+import type { RedisStore, RedisStoreDeps } from "../src/index.ts";
 import { queuePartitions } from "../src/keys/key-space.ts";
-import type { SegmentStore, SegmentStoreDeps } from "../src/segment-store/segment-store.ts";
 import { dayMs, hourMs, openStore, report, store, valuesOf } from "./support/segment-store.ts";
 import { useStandalone } from "./support/standalone.ts";
 
@@ -14,9 +14,9 @@ beforeEach(() => server.redis.flushall());
 const nowMs = Date.now();
 
 function open(
-  options: SegmentStoreDeps["options"] = {},
-  deps: Partial<SegmentStoreDeps> = {},
-): Promise<SegmentStore> {
+  options: RedisStoreDeps["options"] = {},
+  deps: Partial<RedisStoreDeps> = {},
+): Promise<RedisStore> {
   return openStore({ servers: server.options, options, ...deps });
 }
 
@@ -27,7 +27,7 @@ async function configure(name: string, value: string): Promise<void> {
   await server.redis.config("SET", name, value);
 }
 
-async function storeSegments(target: SegmentStore, hostId: string, ...agesInDays: number[]): Promise<void> {
+async function storeSegments(target: RedisStore, hostId: string, ...agesInDays: number[]): Promise<void> {
   await store(target, ...agesInDays.map((days) => report(hostId, nowMs - days * dayMs, { a: days })));
   await target.pack(allTime.endMs);
 }
@@ -110,7 +110,7 @@ describe("expiry", () => {
       ["long", 40],
     ] as const) {
       await store(opened, report(hostId, nowMs, { a: 1 }));
-      for (const kind of ["journal", "log"]) expect(await daysLeft(kind)).toEqual([about(days)]);
+      for (const kind of ["journal", "manifest"]) expect(await daysLeft(kind)).toEqual([about(days)]);
     }
     for (let i = 0; (await daysLeft("journal")).length < 2; i++)
       await store(opened, report(`h${i}`, nowMs, large));

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { KeySpace } from "../src/keys/key-space.ts";
 import type { ServerCommands } from "../src/servers/server-commands.ts";
+import { ServerHealthWatch } from "../src/servers/server-health.ts";
 import type { CallOptions } from "../src/servers/servers.ts";
-import { ServerHealthWatch } from "../src/upkeep/server-health.ts";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["performance"] }));
 afterEach(() => void vi.useRealTimers());

@@ -8,8 +8,8 @@ import { until } from "../../../tools/harness/until.ts";
 import { KeySpace } from "../src/keys/key-space.ts";
 import { Script } from "../src/servers/script.ts";
 import { commandsOf } from "../src/servers/server-commands.ts";
+import { ServerHealthWatch } from "../src/servers/server-health.ts";
 import { slotOf } from "../src/servers/slot.ts";
-import { ServerHealthWatch } from "../src/upkeep/server-health.ts";
 import { admin, batch, encoded, open, persist, send, textOf } from "./support/servers.ts";
 
 let deployment: RedisDeployment;

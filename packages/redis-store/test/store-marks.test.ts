@@ -44,7 +44,7 @@ test("the first to come marks the servers, those who come later find the same st
   expect(await marksOn(servers).start()).toEqual({ store: first.store, emptied: [], marked: [] });
   const { tag } = servers.primaries()[0]!;
   expect(JSON.parse(textOf(await admin(deployment.servers[0]!, "GET", `monitor:meta:{${tag}}`)))).toEqual({
-    version: 1,
+    version: 5,
     cluster: "",
     store: first.store,
     mark: expect.any(String),
@@ -122,7 +122,7 @@ test("a newer version, another cluster's store and what is no mark are refused",
   const { tag } = servers.primaries()[0]!;
   const key = `monitor:meta:{${tag}}`;
   for (const [value, code, message] of [
-    ['{"version":4,"cluster":"","store":"x"}', "STORE_VERSION_UNKNOWN", "got 4"],
+    ['{"version":6,"cluster":"","store":"x"}', "STORE_VERSION_UNKNOWN", "got 6"],
     ['{"version":1,"cluster":"theirs","store":"x"}', "STORE_UNUSABLE", "cluster ours, got theirs"],
     ["nonsense", "STORE_CORRUPT", 'got "nonsense"'],
   ] as const) {
@@ -160,7 +160,7 @@ test("a store has its name from the servers, tells when they are emptied, and be
   const servers = { url: `redis://${deployment.addresses[0]}` };
   const { promise, resolve } = Promise.withResolvers<StoreMarksReport>();
   await using store = new RedisStore({ servers, now: Date.now, cluster: () => "ours", onEmptied: resolve });
-  expect(store.storeId).toBeUndefined();
+  expect(store.storeId).toBe("");
   await store.open();
   await using other = new RedisStore({ servers, now: Date.now });
   await other.open();

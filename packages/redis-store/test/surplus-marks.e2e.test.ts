@@ -42,7 +42,7 @@ function send(store: RedisStore, tag: string, command: Command): Promise<readonl
 /** Returns the tags that have marks on any server. */
 async function markedTags(prefix: string): Promise<string[]> {
   const replies = await Promise.all(
-    deployment.servers.map((server) => admin(server, "KEYS", `${prefix}:[mw]*`)),
+    deployment.servers.map((server) => admin(server, "KEYS", `${prefix}:[mw][er]*`)),
   );
   return [
     ...new Set((replies as Uint8Array[][]).flat().map((key) => /\{(.*)\}/.exec(textOf(key))![1]!)),

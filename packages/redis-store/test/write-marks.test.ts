@@ -52,18 +52,22 @@ it("warns of snapshots alone, and names what is missing after a server fell back
   await expect.poll(() => known.last, { timeout: 60_000 }).not.toEqual(saved);
   await server!.kill();
   await server!.start();
-  await expect.poll(async () => (await store.stats()).damage, { timeout: 60_000 }).toHaveLength(1);
-  expect((await store.stats()).damage[0]).toContain("came back with an older copy of its data: samples from");
-  expect(await missingOf(store, lostMs, lostMs)).toHaveLength(1);
+  const older = expect.stringContaining("came back with an older copy of its data: samples from");
+  await expect.poll(async () => (await store.stats()).damage, { timeout: 60_000 }).toContainEqual(older);
+  await expect.poll(() => missingOf(store, lostMs, lostMs), { timeout: 60_000 }).toContainEqual(older);
   expect(await missingOf(store, lostMs - 3_600_000, lostMs - 1_800_000)).toEqual([]);
   // Others know it, too.
-  expect(await missingOf(await open(deployment), lostMs, lostMs)).toHaveLength(1);
-  const [loss] = await store.lossRecords();
-  await store.endLoss(loss!.id);
-  expect([await store.lossRecords(), await missingOf(await open(deployment), lostMs, lostMs)]).toEqual([
-    [],
-    [],
-  ]);
+  expect(await missingOf(await open(deployment), lostMs, lostMs)).toContainEqual(older);
+  await expect
+    .poll(
+      async () => {
+        for (const { id } of await store.lossRecords()) await store.endLoss(id);
+        await using other = await open(deployment);
+        return [await store.lossRecords(), await missingOf(other, lostMs, lostMs)];
+      },
+      { timeout: 40_000, interval: 2_000 },
+    )
+    .toEqual([[], []]);
 });
 
 it("names what was lost while no process was running", async () => {
@@ -128,7 +132,6 @@ it("reports no loss when a mark from a broken connection arrives after a newer o
     marksKey: () => "written",
     gapsKey: () => "gaps",
     now: Date.now,
-    isPacked: true,
     misses: () => 0,
     onMarked() {},
     onGap() {},

@@ -135,7 +135,7 @@ export {
   overlaps,
 } from "./loss/loss.ts";
 export { LossLedger } from "./loss/loss-ledger.ts";
-export { coveringReasons, distinctReasons } from "./loss/loss-reasons.ts";
+export { coveringReasons, distinctReasons, isUnmovedReason, unmovedReason } from "./loss/loss-reasons.ts";
 export { type LossRecord, remainingLoss } from "./loss/loss-record.ts";
 export {
   type Condition,

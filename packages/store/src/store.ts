@@ -74,17 +74,17 @@ export interface SeriesSelector {
   /** Asks the store to spend further reads on omitting series outside the range, for a list that users see. A store may ignore it. */
   readonly checksRange?: boolean | undefined;
   /**
-   * Lets {@link QueryShortcuts.targets} include targets without samples in the range, and {@link Inventory.metrics} estimate the numbers
+   * Lets `QueryShortcuts.targets` include targets without samples in the range, and `Inventory.metrics` estimate the numbers
    * of series, if that is faster.
    */
   readonly isApproximate?: boolean | undefined;
-  /** Lets {@link QueryShortcuts.targets} and {@link Inventory.metrics} consider only the series that {@link Inventory.latest} has. */
+  /** Lets `QueryShortcuts.targets` and `Inventory.metrics` consider only the series that `Inventory.latest` has. */
   readonly isForLatest?: boolean | undefined;
   /** Lets {@link QueryShortcuts.targets} give undefined instead of more targets than this. */
   readonly targetsMax?: number | undefined;
   /** Lets `series` omit the series whose samples the store has handed over to others. */
   readonly skipsEmpty?: boolean | undefined;
-  /** Lets {@link Inventory.metrics} give any entries that together have the label names of the selected series. */
+  /** Lets `Inventory.metrics` give any entries that together have the label names of the selected series. */
   readonly isForLabelNames?: boolean | undefined;
   /** Lets `series` and `select` omit what is on unreachable servers, instead of failing. The result does not say so. A store may ignore it. */
   readonly skipsUnreachable?: boolean | undefined;
@@ -406,8 +406,12 @@ export interface StoreStats {
   readonly unavailable?: string;
   /** The reason of each shard that refuses writes while others accept them. A refusal does not mean that data is lost. */
   readonly unavailableShards?: readonly string[];
+  /** Whether writes avoid those shards, so that only reads are affected. */
+  readonly avoidsUnavailableShards?: boolean;
   /** Describes each single failure of a server that would stop the writes of a replicated store. */
   readonly redundancyWarnings?: readonly string[];
+  /** Describes the data of an earlier release that the store is still converting, and that queries lack meanwhile. */
+  readonly migration?: string;
   /** Why the store cannot move recent writes out of memory. They are durable, but it will refuse writes if this lasts. */
   readonly flushFailure?: string;
   /** Absent in a store that does not keep its samples in segments. */
@@ -463,7 +467,7 @@ export interface Querier extends SeriesLister {
 /** Reads one host in order of time, which is how maintenance reads. */
 export interface HostReader {
   /**
-   * The samples of one host, in slices of at most {@link sliceSamplesMax} samples, plus those of the last timestamp. The
+   * The samples of one host, in slices of at most `sliceSamplesMax` samples, plus those of the last timestamp. The
    * store reads as slices are asked for, and frees what it holds when the reader stops.
    */
   read(request: ReadRequest): AsyncIterable<ColumnSlice>;
@@ -483,7 +487,7 @@ export interface MetadataAppender {
 
 /** Answers from what a store knows about its hosts and series, without reading samples. */
 export interface Inventory extends SeriesLister, HostLister {
-  /** Whether {@link Querier.select} finds the last values of some series with less work than {@link Inventory.latest}. */
+  /** Whether `Querier.select` finds the last values of some series with less work than `Inventory.latest`. */
   readonly isLatestCostly: boolean;
   /**
    * Returns the last values of hosts from an index, in the given order. Hosts without data are omitted.
@@ -510,7 +514,7 @@ export interface QueryShortcuts {
   askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined>;
   /**
    * Lets a worker thread read samples from the store's files. It gives undefined if they must be read with
-   * {@link Querier.select}.
+   * `Querier.select`.
    *
    * @throws {StoreError} STORE_MATCHER_INVALID
    */
@@ -593,7 +597,7 @@ export interface Deleter {
   /**
    * Deletes the samples that were written before the call. Samples that are written after it has resolved are kept, whatever their
    * timestamps. The last value of a series becomes its newest remaining sample, and a series without samples is removed. A series
-   * that remains may keep the kind of a deleted sample. The space may be freed only by a later {@link Maintenance.pack}.
+   * that remains may keep the kind of a deleted sample. The space may be freed only by a later `Maintenance.pack`.
    * A series whose remaining samples are all older than the cutoff of the last trim may be removed before the next trim.
    *
    * @throws {StoreError} STORE_MATCHER_INVALID, and then nothing is deleted; STORE_UNAVAILABLE, and then some of it may be: call it again
@@ -705,6 +709,6 @@ type OptionalMembers = Partial<Pick<CompleteStore, OptionalMethod>> & {
  * `selectSamples`, the functions for backups and the conformance suite also work with a store that lacks the optional members.
  */
 export interface MetricStore extends Omit<CompleteStore, OptionalProperty | OptionalMethod>, OptionalMembers {
-  /** Whether {@link Querier.select} supports `withFlags`. Otherwise `selectSamples` gets flags from {@link HostReader.read}. */
+  /** Whether `Querier.select` supports `withFlags`. Otherwise `selectSamples` gets flags from `HostReader.read`. */
   readonly selectsFlags?: boolean | undefined;
 }

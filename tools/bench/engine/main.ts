@@ -9,13 +9,13 @@ import { both, measure, type Pair } from "../kubernetes/measure.ts";
 import { readRules } from "../kubernetes/rules.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { integerOption, UsageError } from "../options.ts";
-import { memoryOf, startRedisIn } from "../queries/fleet/redis.ts";
+import { memoryOf, redisContender, startRedisIn } from "../queries/fleet/redis.ts";
 import { allTimings, type Contender, runFleet, type Timings } from "../queries/fleet/run.ts";
-import { startMon } from "../queries/servers.ts";
+import { type QueryServer, startMon } from "../queries/servers.ts";
 import { markdownTable } from "../table.ts";
 
 const help = `Runs the workload of the benchmark kubernetes or queries on two brokers at the same time. One has the embedded store, and the other
-the same engine with its data in Redis, which users cannot select yet. It compares their CPU time, and fails if a result is wrong.
+the packed layout in Redis. It compares their CPU time and memory, and fails if a result is wrong.
 
 usage: npm run bench -- engine <kubernetes|fleet> [options]
 
@@ -61,33 +61,46 @@ async function main(): Promise<void> {
   for (const doubt of machineDoubts(machine)) console.error(doubt);
   await using temp = await TempDirectory.create();
   await using redis = await startRedisIn(path.join(temp.path, "redis"));
-  const { pid, port } = redis.servers[0]!;
+  const { port } = redis.servers[0]!;
   const settings = [
     "query.cacheBytesMax=0",
     ...(workload === "kubernetes" ? ["alerts.starterRules=false"] : []),
     ...(values.set ?? []),
   ];
-  const onRedis = {
-    nodeFlags: ["--import", path.join(import.meta.dirname, "preload.ts")],
-    env: { BENCH_REDIS_URL: `redis://127.0.0.1:${port}` },
-  };
-  const brokers = both(["in Redis", "embedded"], (name): Contender => {
-    const folder = path.join(temp.path, name);
-    const start = async () =>
-      name === "embedded"
-        ? await startMon(folder, settings)
-        : { ...(await startMon(folder, settings, onRedis)), otherPids: [pid] };
-    return { name, folder, tolerance: 1e-9, start };
-  });
+  const embedded = path.join(temp.path, "embedded");
+  const peaks: [number, number] = [0, 0];
+  const contenders: Brokers = [
+    { ...redisContender(path.join(temp.path, "in-redis"), redis, settings), name: "in Redis" },
+    { name: "embedded", folder: embedded, tolerance: 1e-9, start: () => startMon(embedded, settings) },
+  ];
+  const brokers = both([0, 1], (side) =>
+    withPeak(contenders[side]!, (bytes) => {
+      peaks[side] = Math.max(peaks[side]!, bytes / MiB);
+    }),
+  );
   const { rows, problems } = await (workload === "kubernetes" ? compareKubernetes : compareFleet)(brokers);
   const { usedBytes, peakBytes } = await memoryOf(port);
-  const cells = rows.map(([title, [own, other]]) => [title, ...[own, other, own / other].map(twoDigits)]);
+  const all: Comparison["rows"] = [...rows, ["the broker's peak resident MiB", peaks]];
+  const cells = all.map(([title, [own, other]]) => [title, ...[own, other, own / other].map(twoDigits)]);
   console.log(`${machineLine(machine)}\n\n${markdownTable(["", "in Redis", "embedded", "ratio"], cells)}\n`);
   console.log(
     `CPU time includes Redis, which holds ${whole(usedBytes / MiB)} MiB in the end, and held ${whole(peakBytes / MiB)} MiB at its peak.`,
   );
   for (const problem of problems) console.log(`problem: ${problem}`);
   if (problems.length > 0) process.exitCode = 1;
+}
+
+/** Reports the peak memory of each run of a broker, without that of Redis. */
+function withPeak(contender: Contender, onPeak: (bytes: number) => void): Contender {
+  const start = async (): Promise<QueryServer> => {
+    const server = await contender.start();
+    const stop = async (): Promise<void> => {
+      await using stopped = server;
+      onPeak(memoryBytes(stopped.pid, "VmHWM"));
+    };
+    return { ...server, [Symbol.asyncDispose]: stop };
+  };
+  return { ...contender, start };
 }
 
 async function compareKubernetes(brokers: Brokers): Promise<Comparison> {
@@ -115,7 +128,6 @@ async function compareKubernetes(brokers: Brokers): Promise<Comparison> {
       ["queries, CPU seconds", queries],
       ["rules, CPU seconds", rules],
       ["queries with rules, CPU seconds", both([0, 1], (side) => queries[side]! + rules[side]!)],
-      ["the broker's peak resident MiB", both([own, other], ({ pid }) => memoryBytes(pid, "VmHWM") / MiB)],
     ],
     problems: results.problems,
   };

@@ -3,6 +3,7 @@ import path from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { integerOption, UsageError } from "../options.ts";
+import { storeKinds } from "./deployment.ts";
 import type { Run } from "./run.ts";
 
 export const help = `Gives each number of brokers the same history, live writes and seven queries. With three or more, it then kills one, and repeats
@@ -12,6 +13,7 @@ query's result is partial or differs between runs.
 usage: npm run bench -- scale [options]
 
   --brokers <list>   numbers of brokers, with commas; 1 is standalone (default 1,3,5,7)
+  --store <kind>     ${storeKinds.join(", ")}; the CPU time of Redis is not included (default level)
   --hosts <n>        hosts (default 120)
   --hours <n>        the history of each host's 13 queried series (default 48)
   --interval-s <n>   the interval of that history (default 30)
@@ -37,6 +39,7 @@ Needs Linux. The temporary directory (TMPDIR) holds the data.`;
 
 const options = {
   brokers: { type: "string", default: "1,3,5,7" },
+  store: { type: "string", default: "level" },
   hosts: { type: "string" },
   hours: { type: "string" },
   "interval-s": { type: "string" },
@@ -66,6 +69,10 @@ export function readOptions(args: readonly string[]): Options {
   const script = values.program && path.resolve(process.env.INIT_CWD ?? "", values.program);
   if (script !== undefined && !fs.existsSync(script))
     throw new UsageError(`--program: ${script} does not exist`);
+  const store = storeKinds.find((kind) => kind === values.store);
+  if (store === undefined)
+    throw new UsageError(`--store: expected one of ${storeKinds}, got ${values.store}`);
+  if (values.write && store !== "level") throw new UsageError("--write needs --store level");
   const counts = values.brokers.split(",").map((count) => integerOption("brokers", count, 1));
   const sizes = {
     // One live write must not have a series twice.
@@ -78,7 +85,7 @@ export function readOptions(args: readonly string[]): Options {
     idleS: size("idle-s", 15),
     rounds: size("rounds", 16),
   };
-  const common = { sizes, script, settings: values.set ?? [] };
+  const common = { sizes, store, script, settings: values.set ?? [] };
   const round = counts.map(
     (brokers): Run => ({ ...common, brokers, killsBroker: brokers >= 3 && !values["no-dead"] }),
   );

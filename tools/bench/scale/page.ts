@@ -54,7 +54,7 @@ function sectionOf(columns: ReadonlyMap<number, readonly RunResult[]>): string {
     row("segments: MiB", ({ segmentsMB }) => segmentsMB),
     ["failures", ...allRuns.map((runs) => whole(runs.reduce((sum, { failures }) => sum + failures, 0)))],
   ];
-  return `## Embedded stores
+  return `## Results
 
 ${whole(sizes.hosts)} hosts have ${whole(history.samples)} samples in ${sizes.hours} hours. Each then writes ${seriesPerHost} series every ${sizes.scrapeS} s for ${sizes.liveS} s.
 

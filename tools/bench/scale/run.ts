@@ -11,7 +11,7 @@ import {
 } from "./phases.ts";
 import { hourMs, questionsOf, type Sizes } from "./workload.ts";
 
-export interface Run extends Omit<DeploymentOptions, "store"> {
+export interface Run extends DeploymentOptions {
   readonly sizes: Sizes;
   readonly killsBroker: boolean;
 }
@@ -47,7 +47,7 @@ export async function runScale(
   const { brokers, sizes } = run;
   const { failures } = deployment;
   const startedMs = performance.now();
-  await deployment.start({ ...run, store: "level" });
+  await deployment.start(run);
   // The history ends at a full hour, and before the look-back of the queries of live samples.
   const historyEndMs = Math.floor((Date.now() - 600_000) / hourMs) * hourMs;
   progress(`loading a history up to ${new Date(historyEndMs).toISOString()} into ${deployment.describe()}`);

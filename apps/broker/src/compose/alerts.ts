@@ -1,7 +1,13 @@
 import { existsSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
-import { evaluateRule, openRuleSeries, openSeries, withReachableShards } from "@mon/query-node";
+import {
+  evaluateRule,
+  heldWhileMigrating,
+  openRuleSeries,
+  openSeries,
+  withReachableShards,
+} from "@mon/query-node";
 import { clusterForAlerts } from "./cluster-views.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -47,7 +53,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     isRestoring: () => storage.storeNode.backups.isRestoring(),
     series: () => openSeries(source),
     ruleSeries: () => openRuleSeries(storage.source),
-    evaluate: (...query) => evaluateRule(queries.deps, ...query),
+    evaluate: async (...query) => heldWhileMigrating(await evaluateRule(queries.deps, ...query)),
     queryLimits: queries.deps,
     pageUrl: () => pageUrl(context, portNames),
     hostStates: () => hosts.node.watch.upByKey(),

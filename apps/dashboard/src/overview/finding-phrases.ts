@@ -12,6 +12,16 @@ export const FINDING_PHRASES: Readonly<Record<string, string>> = {
   "reports are refused|all reports are refused": "上报被拒绝",
   "the reports of some hosts are refused": "部分主机的上报被拒绝",
   "other brokers store the reports that this one receives": "此 Broker 收到的上报由其他 Broker 存储",
+  "the samples of an earlier release are still being moved to the new layout in Redis":
+    "旧版本的样本仍在迁移到 Redis 的新布局",
+  "the samples of an earlier release before {} are still being moved to the new layout in Redis":
+    "旧版本在 $1 之前的样本仍在迁移到 Redis 的新布局",
+  "queries over that time are partial, rules that read it wait, and backups fail":
+    "涉及该时段的查询结果不完整，读取该时段的规则会等待，备份会失败",
+  "this broker starts the migration by itself once the last of them has stopped":
+    "它们全部停止后，此 Broker 会自动开始迁移",
+  "reports go to the other shards, and queries that need this one may fail":
+    "上报写入其他分片，需要此分片的查询可能失败",
   "the store is not open": "存储尚未打开",
   "the store recovers by itself once the cause is fixed": "排除原因后，存储会自动恢复",
   "run `monctl store losses`, then restore a backup or accept the loss, unless other brokers can repair it":

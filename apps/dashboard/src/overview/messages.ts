@@ -160,6 +160,7 @@ export const messages: Catalogue<OverviewMessages> = {
     findingTitles: {
       reports_refused: "上报被拒绝",
       store_unavailable: "存储不可用",
+      shard_unavailable: "Redis 分片不可用",
       clock_off: "时钟不准",
       broker_down: "Broker 宕机",
       copies_missing: "副本缺失",
@@ -204,6 +205,7 @@ export const messages: Catalogue<OverviewMessages> = {
       config_unconfirmed: "配置尚未确认",
       restart_needed: "需要重启",
       store_at_risk: "存储存在风险",
+      store_migrating: "正在迁移 Redis 中的数据",
       store_filling: "Redis 即将达到 maxmemory 上限",
       hosts_silent: "主机停止上报",
       hosts_suspect: "主机状态可疑",

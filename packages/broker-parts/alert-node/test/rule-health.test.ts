@@ -1,6 +1,7 @@
 import { MemoryRuleStore, type WebhookMessage } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import { StoreError } from "@mon/store";
+import { unmovedReason } from "@mon/store/internal";
 import { expect, it } from "vitest";
 import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
@@ -82,6 +83,21 @@ it("one finding and one alert say that rules get partial results (P17)", async (
   missing = [];
   await test.until(() => expect(told()).toEqual(["firing MonResultsPartial", "resolved MonResultsPartial"]));
   expect(test.node.evaluationProblems).toEqual([]);
+});
+
+it("a migration alone does not count as partial results", async () => {
+  const store = new MemoryRuleStore();
+  const missing = [unmovedReason("the samples")];
+  await using test = await TestNode.start(
+    { series: async () => ({ source: store, missing: () => missing }) },
+    store,
+  );
+  test.node.addMetrics(test.metrics);
+  await test.client.applyRules({ name: "shop", text: "groups: [{name: g, rules: [{record: r, expr: up}]}]" });
+  for (let i = 0; i < 4; i++) await test.pass(30_000);
+  expect(await test.metrics.metrics()).toContain("mon_rules_partial 0");
+  missing.push("b: it is down");
+  await test.until(async () => expect(await test.metrics.metrics()).toContain("mon_rules_partial 1"));
 });
 
 /** Starts a broker that waits for its senders' backlog for 34 s. */

@@ -4,7 +4,7 @@ import { systemClock } from "@mon/base/node";
 import { emptyClusterState, type RingState, ringOf } from "@mon/cluster";
 import { ByteBudget, Intake, type Outcome } from "@mon/intake";
 import { Kind, ReportSchema } from "@mon/proto";
-import { blockStart, type Fragment, fragmentFromSamples, MemoryStore, type WriteFate } from "@mon/store";
+import { type Fragment, fragmentFromSamples, MemoryStore, type WriteFate } from "@mon/store";
 import { expect, it, vi } from "vitest";
 import { flood } from "../../../../tools/harness/flood.ts";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
@@ -149,12 +149,7 @@ it.concurrent("every report is stored once, by its owner, whichever broker takes
     brokers.owners(hosts).map((id) => [id]),
   );
   expect(new Set(brokers.owners(hosts)).size).toBe(3);
-  // The upkeep of a block is its owner's alone.
-  const keepers = hosts.map((hostId) => {
-    const partition = { hostId, blockStartMs: blockStart(hostId, startMs) };
-    return [...brokers.routers].filter(([, router]) => router.owns(partition)).map(([nodeId]) => nodeId);
-  });
-  expect(keepers).toEqual(brokers.owners(hosts).map((id) => [id]));
+  expect([...brokers.routers.values()].filter((router) => router.isCaretaker)).toHaveLength(1);
   const stats = await brokers.store.memory.stats();
   expect(stats.hosts).toBe(60);
 });

@@ -74,7 +74,6 @@ describe("the broker's configuration", () => {
           layout: "packed",
           hashTags: true,
           replicaLagMs: 0,
-          bucketMs: 3_600_000,
           connectionsPerNode: 1,
           commandTimeoutMs: 5_000,
           copies: undefined,
@@ -271,7 +270,6 @@ describe("the broker's configuration", () => {
       /set exactly one of store.redis.url/,
     ],
     [["store.kind=redis", "store.redis.sentinels=a:1"], /store.redis.masterName together/],
-    [["store.kind=redis", "store.redis.url=redis://a", "store.redis.bucketMs=7m"], /divides an hour/],
     [
       ["store.kind=memory", 'store.retentionRules=[{ hosts: "a*", retentionMs: 1d }]'],
       /need store.kind redis or level/,

@@ -15,7 +15,7 @@ export { dispatcherOf, evaluateTask } from "./queries/evaluate-task.ts";
 export { heapUseMax } from "./queries/heap-guard.ts";
 export { reportingLosses } from "./queries/loss-reporting.ts";
 export { QueryRunner, runnerOf } from "./queries/query-runner.ts";
-export { evaluateRule } from "./queries/rule-query.ts";
+export { evaluateRule, heldWhileMigrating } from "./queries/rule-query.ts";
 export { type Attempt, type QueryCall, RunningQuery } from "./queries/running-query.ts";
 export type { PromqlInput } from "./queries/task.ts";
 export type { Task } from "./queries/tasks.ts";

@@ -76,6 +76,18 @@ describe("findings", () => {
       ["critical: redis is down: reports are refused"],
     ],
     [
+      "a migration",
+      { store: { damage: [], migration: "samples are being moved" } },
+      [
+        "notice: samples are being moved: queries over that time are partial, rules that read it wait, and backups fail",
+      ],
+    ],
+    [
+      "a shard that writes avoid",
+      { store: { damage: [], unavailableShards: ["a is down"], avoidsUnavailableShards: true } },
+      ["critical: a is down: reports go to the other shards, and queries that need this one may fail"],
+    ],
+    [
       "a shorter retention, with what it deletes",
       {
         pendingRetentions: [{ summary: "the retention is shortened", consequence: "2 GiB will be deleted" }],

@@ -318,7 +318,7 @@ export class Migrations {
     this.#isStarting = true;
     try {
       const target = this.#deps.create(configWithStore(this.#config, noted.spec));
-      target.redis?.use({ owns: () => true, isCleaner: () => true, changed: () => this.#use?.changed() });
+      target.redis?.use({ isCleaner: () => true, changed: () => this.#use?.changed() });
       await openNow(target, this.#created.storeId());
       // Data in its grace period is moved too, so that restoring the previous retention still loses nothing.
       if (this.#created.grace !== undefined) target.grace?.inherit(this.#created.grace);

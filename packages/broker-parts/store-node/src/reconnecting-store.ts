@@ -11,14 +11,16 @@ import {
 import type {
   ChangeLog,
   CompleteStore,
+  DictionaryStore,
   ImportReceipt,
   Loss,
   PackResult,
+  SeriesDictionary,
   StoreLimits,
   VerifyOptions,
   VerifyResult,
 } from "@mon/store/internal";
-import { ForwardingStore } from "@mon/store/internal";
+import { ForwardingStore, hasDictionaries } from "@mon/store/internal";
 
 /** The dependencies of a {@link ReconnectingStore}. */
 export interface ReconnectingStoreDeps<S extends CompleteStore> {
@@ -206,5 +208,16 @@ export class ReconnectingStore<S extends CompleteStore> extends ForwardingStore 
   configure(limits: StoreLimits): void {
     this.#limits = { ...this.#limits, ...limits };
     this.#store?.configure(limits);
+  }
+}
+
+/** Wraps a store that has dictionaries, so that the intake looks up scraped series in them. */
+export class ReconnectingDictionaryStore<S extends CompleteStore>
+  extends ReconnectingStore<S>
+  implements DictionaryStore
+{
+  dictionaryOf(hostId: string): SeriesDictionary | undefined {
+    const store = this.current;
+    return store !== undefined && hasDictionaries(store) ? store.dictionaryOf(hostId) : undefined;
   }
 }

@@ -1,4 +1,4 @@
-import type { CacheUse, ServerHealth, ServerUse } from "@mon/redis-store/internal";
+import type { ServerHealth, ServerUse } from "@mon/redis-store/internal";
 import { addCounter, addCounters, addGauge, addGauges, type LabelledValues } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { CleaningCounters } from "./cleaning.ts";
@@ -12,19 +12,6 @@ export function addRedisMetrics(registry: Registry, redis: InUse): void {
   addServerMetrics(registry, redis);
   addLinkMetrics(registry, redis);
   addCleaningMetrics(registry, redis);
-  addCacheMetrics(registry, redis);
-}
-
-function addCacheMetrics(registry: Registry, redis: InUse): void {
-  const use = (): CacheUse => {
-    const store = redis()?.store.current;
-    return store !== undefined && "cacheUse" in store ? store.cacheUse : { lookups: 0, hits: 0, bytes: 0 };
-  };
-  const lookups = "Lookups of series lists, fragments and pages in the caches.";
-  addCounter(registry, "mon_redis_cache_lookups_total", lookups, () => use().lookups);
-  const hits = "Lookups that found an entry.";
-  addCounter(registry, "mon_redis_cache_hits_total", hits, () => use().hits);
-  addGauge(registry, "mon_redis_cache_bytes", "Memory that the caches take, estimated.", () => use().bytes);
 }
 
 function addServerMetrics(registry: Registry, redis: InUse): void {

@@ -2,14 +2,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { PlainRedisStore, RedisStore } from "@mon/redis-store";
-import type { ServersStatus } from "@mon/redis-store/internal";
+import type { LastWrites, ServersStatus } from "@mon/redis-store/internal";
 import type { Logger } from "@mon/runtime";
-import { type Partition, StoreError } from "@mon/store";
-import { newestChunkVersion } from "@mon/store/internal";
+import { StoreError } from "@mon/store";
 import { Cleaning, type CleaningCounters } from "./cleaning.ts";
 import { GracePeriod } from "./grace/grace-period.ts";
 import { hostBytesMax, rememberedHostsMax } from "./host-memory.ts";
-import { ReconnectingStore } from "./reconnecting-store.ts";
+import { ReconnectingDictionaryStore, ReconnectingStore } from "./reconnecting-store.ts";
 import { redisLocation, redisServersOptions, redisWritePolicy } from "./redis-options.ts";
 import { longestRetentionMs, Retention } from "./retention.ts";
 import { limitsOf } from "./series-limits.ts";
@@ -28,8 +27,6 @@ export interface RedisPartDeps {
 
 /** What a Redis store learns from the broker that uses it. */
 export interface RedisStoreUse {
-  /** Whether this broker is responsible for packing a block. */
-  readonly owns: (partition: Partition) => boolean;
   /** Called when the servers or their content may have changed, so that data which was written earlier may be gone (R9). */
   readonly changed: () => void;
   /** Called when the store has opened, which may be after the start of the broker. */
@@ -48,7 +45,8 @@ export class RedisPart {
   readonly #copies: number | undefined;
   readonly #cleaning: Cleaning;
   readonly #logger: Logger;
-  readonly #hasHashTags: boolean;
+  /** Whether each host is on one shard. */
+  readonly #isShardedByHost: boolean;
   #use: RedisStoreUse | undefined;
   #slotOf: ((hostId: string) => number) | undefined;
 
@@ -57,32 +55,30 @@ export class RedisPart {
     const { now, logger, cluster } = deps;
     const { redis } = config.store;
     const servers = redisServersOptions(redis);
-    const { prefix, bucketMs, copies } = redis;
+    const { prefix, copies } = redis;
     this.location = redisLocation(redis);
     this.#copies = copies;
     this.#logger = logger;
-    this.#hasHashTags = redis.hashTags ?? true;
+    const isPlain = redis.layout === "plain";
+    this.#isShardedByHost = isPlain && (redis.hashTags ?? true);
     const retention = new Retention(config.store);
     const grace = new GracePeriod({ brokerId: config.nodeId, config: config.store, retention, now });
     this.retention = retention;
     this.grace = grace;
     const options = {
       prefix,
-      bucketMs,
       ...redisWritePolicy(redis),
-      ...(redis.hashTags === false && { hashTags: false }),
       // An expiry that is too early deletes data, whereas the next cleaning corrects one that is too late.
       retentionMs: (hostId: string) => (grace.isLoaded ? retention.of(hostId) : longestRetentionMs),
       hostRetentionMs: (hostId: string) => retention.ofHost(hostId),
       ...limitsOf(config),
-      rememberedHosts: rememberedHostsMax(),
       hostBytesMax: hostBytesMax(),
     };
-    const owns = (partition: Partition): boolean => this.#use?.owns(partition) ?? true;
     const changed = (): void => this.#use?.changed();
     const last = new StoreIdFile(config.dataDir, this.location, logger);
     let isClosing = false;
-    this.store = new ReconnectingStore<AnyRedisStore>({
+    const Wrapper = isPlain ? ReconnectingStore : ReconnectingDictionaryStore;
+    this.store = new Wrapper<AnyRedisStore>({
       kind: "redis",
       durability: "process",
       create: async () => {
@@ -90,16 +86,11 @@ export class RedisPart {
         const { PlainRedisStore, RedisStore } = await import("@mon/redis-store");
         const { slotOf } = await import("@mon/redis-store/internal");
         this.#slotOf = slotOf;
-        const Store = redis.layout === "plain" ? PlainRedisStore : RedisStore;
-        return new Store({
+        const common = {
           servers,
           now,
           logger,
           cluster,
-          chunkVersion: () => newestChunkVersion,
-          owns,
-          options,
-          expiry: () => retention.expiry,
           queue: { ttlMs: () => this.retention.queueMs },
           onEmptied: changed,
           onDeleted: () => {
@@ -108,7 +99,19 @@ export class RedisPart {
           },
           lastStoreId: last.storeId,
           lastWrites: last.lastWrites,
-          onLastWrites: (writes) => last.noteWrites(writes, isClosing),
+          onLastWrites: (writes: LastWrites) => last.noteWrites(writes, isClosing),
+        };
+        if (isPlain) {
+          const ofLayout = { hashTags: redis.hashTags, rememberedHosts: rememberedHostsMax() };
+          return new PlainRedisStore({ ...common, options: { ...options, ...ofLayout } });
+        }
+        const { generationBytes, generationAgeMs, cacheBytes } = config.store.level;
+        return new RedisStore({
+          ...common,
+          options: { ...options, chunkCacheBytesMax: cacheBytes },
+          engine: { options: { generationBytes, generationAgeMs } },
+          migrates: true,
+          expiry: () => retention.expiry,
         });
       },
       prepare: async (store) => {
@@ -156,9 +159,9 @@ export class RedisPart {
     return this.store.current?.storeId ?? "";
   }
 
-  /** For each primary, a predicate for the hosts that it stores. The list is empty while the store is not open, and without hash tags. */
+  /** For each primary, a predicate for the hosts that it stores. The list is empty while the store is not open, and unless each host is on one primary. */
   get shards(): ((hostId: string) => boolean)[] {
-    if (!this.#hasHashTags) return [];
+    if (!this.#isShardedByHost) return [];
     return (this.store.current?.servers?.primaries() ?? []).map(({ slots }) => (hostId) => {
       const slot = this.#slotOf!(hostId);
       return slots.some(([first, last]) => first <= slot && slot <= last);
@@ -186,17 +189,6 @@ export class RedisPart {
     }
   }
 
-  /** Waits for a few seconds at most until the store has read the series of all hosts, so that the first queries need not wait. */
-  async loadSeries(): Promise<void> {
-    const store = this.store.current;
-    if (store === undefined || !("loadSeries" in store)) return;
-    // After a failure, the next query tries again and reports the reason.
-    await Promise.race([
-      store.loadSeries().catch(() => {}),
-      delay(loadSeriesMsMax, undefined, { ref: false }),
-    ]);
-  }
-
   /** Changes the interval between cleanings, in milliseconds. */
   setCleanInterval(intervalMs: number): void {
     this.#cleaning.setInterval(intervalMs);
@@ -212,9 +204,6 @@ export class RedisPart {
     this.#use = use;
   }
 }
-
-/** How long the start of a broker waits for the series. After that it accepts writes, and only queries keep waiting. */
-const loadSeriesMsMax = 5_000;
 
 /** Logs when the connection to a primary is lost, and when it or its replacement is connected. */
 function logConnectionChanges(servers: ServersStatus, logger: Logger): void {
@@ -240,7 +229,9 @@ async function warn(store: AnyRedisStore, logger: Logger): Promise<void> {
     unavailable,
     unavailableShards = [],
     damage,
+    migration,
   } = await store.stats();
+  if (migration !== undefined) logger.info({ store: "redis" }, migration);
   const refusals = unavailable === undefined ? unavailableShards : [unavailable];
   for (const warning of [...warnings, ...redundancyWarnings, ...damage, ...refusals])
     logger.warn({ store: "redis" }, warning);

@@ -62,7 +62,7 @@ export class StoreDeletes {
   /** Frees the space of deleted samples now, which the upkeep otherwise does within a minute. @throws {StoreError} */
   async freeSpace(): Promise<void> {
     const { store } = this.#deps;
-    // Only segments in a directory have tombstones. No block has ended by the time 0, so nothing else is packed early.
+    // Only segments have tombstones. No block has ended by the time 0, so nothing else is packed early.
     if ((await store.stats()).segments !== undefined) await store.pack(0);
   }
 

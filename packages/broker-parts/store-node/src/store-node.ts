@@ -6,7 +6,7 @@ import type { BrokerConfig } from "@mon/config";
 import type { AdminService } from "@mon/proto";
 import type { BrokerIdentity, MemberGate } from "@mon/rpc";
 import { type Logger, Recurring } from "@mon/runtime";
-import { blockMs, type Fragment, type Partition, type StoreStats, type WriteFate } from "@mon/store";
+import { blockMs, type Fragment, type StoreStats, type WriteFate } from "@mon/store";
 import type { RestoreTarget } from "@mon/store/backup";
 import type { Appender, CompleteStore } from "@mon/store/internal";
 import type { Registry } from "prom-client";
@@ -83,8 +83,6 @@ export interface StoreNodeDeps {
 
 /** What one broker does for a store that several share. */
 export interface StoreShare {
-  /** Whether this broker is responsible for packing a partition. */
-  owns(partition: Partition): boolean;
   /** Whether this broker is responsible for cleaning the store. */
   readonly isCaretaker: boolean;
 }
@@ -143,7 +141,6 @@ export class StoreNode {
     this.lossService = createLossService(losses);
     const mayDelete = (): boolean => this.#mayDelete;
     created.redis?.use({
-      owns: (partition) => share?.owns(partition) ?? true,
       isCleaner: () => mayDelete() && !clockCheck.isAhead && (share?.isCaretaker ?? true),
       changed,
       opened: () => losses.noteOpened(),
@@ -322,7 +319,6 @@ export class StoreNode {
   /** Opens the store. If it was last used with a longer retention, that retention stays in force for its grace period. */
   async open(): Promise<void> {
     await this.store.open();
-    await this.redis?.loadSeries();
     await this.#losses.open();
     // If the read fails, nothing is deleted, and `GraceNode` retries and logs it. A Redis store reads its records when it opens.
     if (this.redis === undefined) await this.#inUse.grace?.read().catch(() => {});
@@ -373,6 +369,7 @@ export class StoreNode {
       // A report that has expired must not count as a duplicate if it is sent again under a longer retention.
       contentChanged();
       this.#upkeep.noteExpiry();
+      this.redis?.cleanNow(false);
     }
   }
 

@@ -5,10 +5,7 @@ import { RedisBackend, type RedisBackendDeps } from "./redis-backend.ts";
 
 export interface RedisEngineStoreDeps extends EngineStoreDeps, RedisBackendDeps {}
 
-/**
- * The embedded store's engine with its data in Redis. It is not part of the API, and its keys may change, because it cannot replace
- * `RedisStore` yet: no key expires.
- */
+/** The storage engine with its data in Redis. `RedisStore` adds the checks of the servers, expiry, the queue and the migration. */
 export class RedisEngineStore extends EngineStore implements CompleteStore {
   readonly kind = "redis";
   readonly #backend: RedisBackend;

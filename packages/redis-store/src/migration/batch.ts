@@ -21,7 +21,7 @@ import {
   wordsOf,
 } from "@mon/store/internal";
 import { chunkRecords, type Entry } from "@mon/store-engine/internal";
-import type { LoadedPiece, OldPiece } from "./old-keys.ts";
+import type { LoadedPiece, OldPiece } from "./old-layout/old-keys.ts";
 
 /** What a migration needs of the new store. Its writes are durable, and work on a full server. */
 export interface MigrationTarget {

@@ -1,6 +1,6 @@
 import { Backoff } from "@mon/base/internal";
 import { type Deletion, StoreError, type TimeRange } from "@mon/store";
-import { allTime, DeletionFilter, type Loss } from "@mon/store/internal";
+import { allTime, DeletionFilter, type Loss, unmovedReason } from "@mon/store/internal";
 import type { BinaryCommands } from "../engine/binary-commands.ts";
 import type { KeySpace } from "../keys/key-space.ts";
 import type { Script } from "../servers/script.ts";
@@ -10,7 +10,7 @@ import type { Servers } from "../servers/servers.ts";
 import type { MigrationTarget } from "./batch.ts";
 import { MigrationState, migrationScripts as stateScripts } from "./migration-state.ts";
 import { Mover } from "./mover.ts";
-import { OldKeys, oldKeyScripts } from "./old-keys.ts";
+import { OldKeys, oldKeyScripts } from "./old-layout/old-keys.ts";
 import { hasOldRegistry } from "./preconditions.ts";
 
 export interface MigrationDeps {
@@ -89,7 +89,7 @@ export class Migration {
   get notice(): string | undefined {
     const reason = this.unmovedIn(allTime);
     if (reason === undefined) return undefined;
-    return `${reason}: queries over that time are partial, and backups fail${this.#failure ? `; the last attempt failed: ${this.#failure}` : ""}`;
+    return this.#failure === undefined ? reason : `${reason}; the last attempt failed: ${this.#failure}`;
   }
 
   /** Whether the metadata and last values of all hosts have moved. */
@@ -110,7 +110,7 @@ export class Migration {
     const beforeMs = this.#state.progress?.unmovedBeforeMs;
     if (beforeMs === undefined || startMs >= beforeMs) return undefined;
     const which = beforeMs > allTime.endMs ? "" : ` before ${new Date(beforeMs).toISOString()}`;
-    return `the samples of an earlier release${which} are still being moved to the new layout in Redis`;
+    return unmovedReason(`the samples of an earlier release${which}`);
   }
 
   /** @throws {StoreError} STORE_UNAVAILABLE until all samples have moved */
@@ -147,7 +147,7 @@ export class Migration {
     }
     throw new StoreError(
       "STORE_UNAVAILABLE",
-      `${what} of an earlier release are still being moved to the new layout in Redis: try again later`,
+      `${unmovedReason(`${what} of an earlier release`)}: try again later`,
     );
   }
 

@@ -3,7 +3,7 @@ import { allTime, describeRange, type Loss, lossId, matcherOfAny } from "@mon/st
 import { dayStart } from "../keys/key-space.ts";
 import { Batch, type MigrationTarget, type Piece } from "./batch.ts";
 import { lockLost, type MigrationState } from "./migration-state.ts";
-import { hostsAtOnce, type OldHost, type OldKeys, type OldPiece } from "./old-keys.ts";
+import { hostsAtOnce, type OldHost, type OldKeys, type OldPiece } from "./old-layout/old-keys.ts";
 
 export interface MoverDeps {
   readonly old: OldKeys;

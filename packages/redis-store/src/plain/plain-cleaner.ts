@@ -1,10 +1,10 @@
 import { blockStart, StoreError } from "@mon/store";
 import type { TrimResult } from "@mon/store/internal";
-import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
-import { createCleaningDutyCycle } from "../clean/restore-series.ts";
+import type { CleanOptions, CleanResult } from "../cleaning.ts";
 import { clockSkewMsMax, describeSkew } from "../servers/clock-skew.ts";
 import { type Command, pairsOf } from "../servers/server-commands.ts";
 import type { PlainContext } from "./context.ts";
+import { DutyCycle } from "./duty-cycle.ts";
 import { expiryOf } from "./expiry.ts";
 import { lastValueFrom } from "./last-values.ts";
 import { hostIds } from "./plain-hosts.ts";
@@ -25,7 +25,8 @@ const expiryToleranceMs = 2 * clockSkewMsMax;
 export class PlainCleaner {
   readonly #context: PlainContext;
   readonly #options: CleanOptions;
-  readonly #dutyCycle = createCleaningDutyCycle();
+  /** Limits the cleaning to a fifth of the time. */
+  readonly #dutyCycle = new DutyCycle({ restsPerWork: 4, restMsMax: 2_000 });
   readonly #counts: Counts = {
     keys: 0,
     keysTotal: 0,

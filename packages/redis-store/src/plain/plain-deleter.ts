@@ -1,16 +1,16 @@
 import { type Deletion, type Series, seriesKey } from "@mon/store";
 import type { HostReader, LatestSample, PartitionLister, SeriesLister } from "@mon/store/internal";
 import { type DeletionFilter, readLastValues } from "@mon/store/internal";
-import { deleteByHost } from "../delete/delete-by-host.ts";
-import { TrimCutoff } from "../delete/trim-cutoff.ts";
 import { type Command, pairsOf } from "../servers/server-commands.ts";
 import type { PlainContext } from "./context.ts";
+import { deleteByHost } from "./delete-by-host.ts";
 import { expiryOf } from "./expiry.ts";
 import { lastValueCommands, lastValueEntry, lastValueFrom } from "./last-values.ts";
 import { readHostEntry, readLatest } from "./plain-hosts.ts";
 import { readIndex } from "./plain-reader.ts";
 import { type SampleJson, sampleFromJson } from "./sample-json.ts";
 import { deleteHostScript, replaceFieldScript } from "./scripts.ts";
+import { TrimCutoff } from "./trim-cutoff.ts";
 
 /** The data keys that are read in one round trip. */
 const keysPerPage = 64;

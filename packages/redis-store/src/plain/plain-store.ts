@@ -32,20 +32,19 @@ import type {
 } from "@mon/store/internal";
 import { BaseStore, ConflictGuard, MetricTally, murmur3, type WriteScreen } from "@mon/store/internal";
 import { checkArguments } from "../argument-check.ts";
-import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
-import { TrimCutoff } from "../delete/trim-cutoff.ts";
+import type { CleanOptions, CleanResult } from "../cleaning.ts";
 import { hostIdRule, isHostId } from "../keys/key-space.ts";
 import { resolveServersOptions } from "../options.ts";
+import { RecordHash } from "../record-hash.ts";
 import { assessServers } from "../servers/redundancy.ts";
+import type { ServerHealth } from "../servers/server-health.ts";
 import { ServerWatch, type ServerWatchDeps } from "../servers/server-watch.ts";
 import type { ServersStatus } from "../servers/servers.ts";
 import { isPrimaryAt } from "../servers/topology-source.ts";
-import { type RedisStoreOptions, resolveStoreOptions } from "../store-options.ts";
-import { RecordHash } from "../upkeep/record-hash.ts";
-import type { ServerHealth } from "../upkeep/server-health.ts";
-import { importPartition } from "../write/partition-import.ts";
+import { type AllStoreOptions, resolveStoreOptions } from "../store-options.ts";
 import { type PlainServersOptions, withClientSettings } from "./client-settings.ts";
 import type { PlainContext } from "./context.ts";
+import { importPartition } from "./partition-import.ts";
 import { PlainCleaner } from "./plain-cleaner.ts";
 import { deletePlainSamples } from "./plain-deleter.ts";
 import { hostIds, mapHosts, readHostEntry, readLatest, selectSeries, writeMetadata } from "./plain-hosts.ts";
@@ -58,12 +57,10 @@ import { listUsage } from "./plain-usage.ts";
 import { PlainWriter } from "./plain-writer.ts";
 import { SeriesCounter } from "./series-counter.ts";
 import { SeriesLimiter } from "./series-limiter.ts";
+import { TrimCutoff } from "./trim-cutoff.ts";
 
 /** How a plain store keeps data. Retention counts from the timestamp of each report. */
-export type PlainRedisStoreOptions = Omit<
-  RedisStoreOptions,
-  "bucketMs" | "hostIdleMs" | "chunkCacheBytesMax"
-> & {
+export type PlainRedisStoreOptions = Omit<AllStoreOptions, "hostIdleMs" | "chunkCacheBytesMax"> & {
   /**
    * Whether the host id in a key is in braces, as in `monitor:hosts:{web-1}`. Default true. Without them, a cluster spreads the keys
    * of each host over all its shards. The choice is recorded in a new store, which cannot be opened with the other one.
@@ -83,7 +80,7 @@ export interface PlainRedisStoreDeps extends ServerWatchDeps {
 const countMsMax = 1_000;
 
 /**
- * A {@link MetricStore} that keeps each report as JSON in a key of its own, where any Redis client can read it. `PlainKeys`
+ * A `MetricStore` that keeps each report as JSON in a key of its own, where any Redis client can read it. `PlainKeys`
  * lists the keys. Every query is answered from Redis, so brokers that share the store see each other's writes at once.
  */
 export class PlainRedisStore extends BaseStore implements CompleteStore {

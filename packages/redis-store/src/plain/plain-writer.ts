@@ -11,7 +11,7 @@ import type { LatestSample, WriteScreen } from "@mon/store/internal";
 import { hostIdRule, isHostId } from "../keys/key-space.ts";
 import type { Command } from "../servers/server-commands.ts";
 import { ServerError } from "../servers/server-error.ts";
-import { clocksDiffer, olderThanRetention } from "../write/write-results.ts";
+import { clocksDiffer, olderThanRetention } from "../write-results.ts";
 import type { PlainContext } from "./context.ts";
 import { expiryOf } from "./expiry.ts";
 import { lastValueCommands } from "./last-values.ts";

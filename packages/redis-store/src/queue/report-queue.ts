@@ -1,7 +1,6 @@
 import { type Fragment, StoreError, type WriteFate } from "@mon/store";
 import { given } from "../given.ts";
 import { hostIdRule, isHostId, type KeySpace, queuePartitions } from "../keys/key-space.ts";
-import { bytesOf, numberOf, textOf } from "../read/ask.ts";
 import type { Script } from "../servers/script.ts";
 import { ServerError } from "../servers/server-error.ts";
 import type { Servers, SlotBatch, SlotOutcome } from "../servers/servers.ts";
@@ -11,6 +10,7 @@ import { CommandWriter } from "../wire/command-writer.ts";
 import { type Reply, ReplyError } from "../wire/reply.ts";
 import { decodeItem, encodeItem, queuedBytesOf } from "./queue-item.ts";
 import * as scripts from "./queue-scripts.ts";
+import { bytesOf, numberOf, textOf } from "./replies.ts";
 
 /** Bounds of a queue. */
 export interface ReportQueueOptions {
@@ -163,7 +163,7 @@ export class ReportQueue {
    * Takes reports from a partition, or returns undefined if it is empty. They are leased to this consumer for `leaseMs`, and must
    * be passed to {@link finish} or {@link postpone}.
    *
-   * @param partition - from 0 to {@link queuePartitions} − 1
+   * @param partition - from 0 to `queuePartitions` − 1
    * @throws {StoreError} if the server does not respond; any reports that it did hand out are reclaimed when the lease expires
    */
   async take(partition: number): Promise<QueuedReports | undefined> {

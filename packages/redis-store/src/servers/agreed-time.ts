@@ -15,7 +15,7 @@ export async function agreedTime(servers: ServerCommands, now: () => number): Pr
  * @throws {StoreError} STORE_UNAVAILABLE if it differs too much from the local time. Either clock may be wrong, and one that is days ahead
  * would put all data past retention.
  */
-export async function timeOf(
+async function timeOf(
   servers: ServerCommands,
   { name, tag }: PrimarySlots,
   now: () => number,

@@ -1,6 +1,6 @@
 import type { StoreStats } from "@mon/store";
-import type { ServerHealth } from "../upkeep/server-health.ts";
 import { type ServerFacts, warningsOf } from "./facts.ts";
+import type { ServerHealth } from "./server-health.ts";
 import type { ServersStatus } from "./servers.ts";
 
 /** The facts of a primary that determine which failures it tolerates. */

@@ -22,7 +22,7 @@ interface Requirement {
 }
 
 const basicScript = "redis.call('TIME') return redis.call('EXISTS', KEYS[1])";
-/** Like the scripts of the packed layout, it uses `struct` and has a key in a variable, which some proxies refuse. */
+/** Like the scripts of the packed layout, it has a key in a variable, which some proxies refuse. */
 const packedScript = new Script("local key = KEYS[1] return struct.pack('B', redis.call('EXISTS', key))");
 /** Fails if the ACL forbids one of the commands that store a report. Servers before Redis 7 cannot tell without running it. */
 const aclScript = `for _, name in ipairs({'HSET', 'SADD', 'ZADD'}) do

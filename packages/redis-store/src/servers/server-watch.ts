@@ -2,12 +2,11 @@ import { randomBytes } from "node:crypto";
 import type { Fragment, StoreStats, TimeRange, WriteFate } from "@mon/store";
 import { allTime, type Loss, lossId } from "@mon/store/internal";
 import type { KeySpace } from "../keys/key-space.ts";
-import { type ServerHealth, ServerHealthWatch } from "../upkeep/server-health.ts";
 import { Evictions } from "./evictions.ts";
 import type { ProbedStore } from "./required-commands.ts";
 import { assertRequiredCommands } from "./required-commands.ts";
 import type { ServerCommands } from "./server-commands.ts";
-import type { CallOptions } from "./servers.ts";
+import { type ServerHealth, ServerHealthWatch } from "./server-health.ts";
 import { slotOf } from "./slot.ts";
 import { type MarkIds, namesOf, type RedisLayout, StoreMarks, type StoreMarksReport } from "./store-marks.ts";
 import { SurplusMarks } from "./surplus-marks.ts";
@@ -58,8 +57,6 @@ export interface WatchedStore extends Pick<WriteGuardDeps, "isPrimary"> {
   readonly layout: RedisLayout;
   /** False if the keys of hosts have no hash tags, so that any server may have samples of any host. Default true. */
   readonly hashTags?: boolean;
-  /** The version of the store's marks, if it is not the layout's own. */
-  readonly version?: number;
   readonly policy: WritePolicy;
   /** Returns `ServersStatus.topologyRefusal`. */
   readonly topologyRefusal: () => string | undefined;
@@ -107,7 +104,6 @@ export class ServerWatch {
       servers,
       layout,
       hashTags,
-      version: store.version,
       keyOf: (tag) => keys.mark(tag),
       newStoreId: () => randomBytes(8).toString("hex"),
       cluster: deps.cluster ?? (() => ""),
@@ -123,7 +119,6 @@ export class ServerWatch {
       marksKey: (tag) => keys.written(tag),
       gapsKey: (tag) => keys.gaps(tag),
       now: deps.now,
-      isPacked: layout === "packed",
       onMarked: (last) => {
         const storeMarks = { ...this.#marks.ids, ...this.#untaken };
         deps.onLastWrites?.({
@@ -229,31 +224,6 @@ export class ServerWatch {
     // A check that was already running may not have known the cluster's name.
     await this.#marks.look();
     await this.#marks.look();
-  }
-
-  /** Whether the store may have segments. */
-  get isUpgraded(): boolean {
-    return this.#marks.isUpgraded;
-  }
-
-  /** Marks the store as one that may have segments. @throws {StoreError} as {@link StoreMarks.look} does */
-  upgrade(): Promise<void> {
-    return this.#marks.upgrade();
-  }
-
-  /** Whether a process that does not read segments has used the store lately. @throws {StoreError} STORE_UNAVAILABLE */
-  hasOlderProcesses(): Promise<boolean> {
-    return this.#writeMarks.hasProcessesBefore("segments");
-  }
-
-  /** Whether all processes that have used the store lately register a host that resumes. @throws {StoreError} STORE_UNAVAILABLE */
-  async areResumptionsRegistered(): Promise<boolean> {
-    return !(await this.#writeMarks.hasProcessesBefore("references"));
-  }
-
-  /** See {@link WriteMarks.loggingProcesses}. */
-  loggingProcesses(options: CallOptions): Promise<string[] | undefined> {
-    return this.#writeMarks.loggingProcesses(options);
   }
 
   /** Tells the other processes of a delete, unless a cluster does that. It may take 12 s. @throws {StoreError} STORE_UNAVAILABLE */

@@ -38,8 +38,6 @@ export interface StoreMarksDeps {
   readonly layout?: RedisLayout;
   /** Whether the keys of hosts have hash tags. A store with the other kind of keys is refused. Default true. */
   readonly hashTags?: boolean;
-  /** The version to which the marks are raised at once. By default it is the layout's first. */
-  readonly version?: number | undefined;
   /** Returns the key of the mark with a hash tag: `monitor:meta:{tag}`. */
   readonly keyOf: (tag: string) => string;
   /** Returns a new unique id for a store or a mark. */
@@ -55,9 +53,12 @@ export interface StoreMarksDeps {
 /** The ids of marks by hash tag. */
 export type MarkIds = Readonly<Record<string, string>>;
 
+/** The version of a store that has the storage engine's keys. The old packed layout had 1 and 3, and its releases refuse this one. */
+export const engineVersion = 5;
+
 /** The mark's fields for each layout. Brokers that know only the packed layout ignore `layout`, and refuse version 2. */
 const formats = {
-  packed: { version: 1 },
+  packed: { version: engineVersion },
   plain: { version: 2, layout: "plain" },
 } as const satisfies Record<RedisLayout, Partial<StoreMark>>;
 
@@ -70,11 +71,6 @@ function formatOf({
 }: StoreMarksDeps): Pick<StoreMark, "version" | "layout" | "hashTags"> {
   return hashTags ? formats[layout] : untaggedFormat;
 }
-
-/** The version of the packed layout once it may have segments. Releases up to 0.2.0 refuse it. */
-const segmentsVersion = 3;
-/** The version of a store that has the storage engine's keys. Releases up to 0.5.0 refuse it. */
-export const engineVersion = 5;
 
 /**
  * A compare-and-set of a mark, the key that records the store's format version and cluster on each server. It replaces the value
@@ -109,9 +105,8 @@ export class StoreMarks {
   /** The tags that the last check could not read. */
   readonly #unread = new Set<string>();
   #store: string | undefined;
-  /** The version to which all marks must be raised, and the highest version found in any mark. */
+  /** The version to which all marks must be raised. */
   #wantedVersion: number;
-  #foundVersion = 0;
   #misses = 0;
   #timer: NodeJS.Timeout | undefined;
   #look: Promise<StoreMarksReport> | undefined;
@@ -122,7 +117,7 @@ export class StoreMarks {
 
   constructor(deps: StoreMarksDeps) {
     this.#deps = deps;
-    this.#wantedVersion = deps.version ?? formatOf(deps).version;
+    this.#wantedVersion = formatOf(deps).version;
   }
 
   /**
@@ -169,23 +164,6 @@ export class StoreMarks {
     if (this.#missed.has(tag)) return false;
     this.#tags.delete(tag);
     return true;
-  }
-
-  /** Whether any mark has the version that allows segments. */
-  get isUpgraded(): boolean {
-    return this.#foundVersion >= segmentsVersion;
-  }
-
-  /**
-   * Raises the marks of a packed store to the version that allows segments.
-   *
-   * @throws the same errors as {@link start}
-   */
-  async upgrade(): Promise<void> {
-    this.#wantedVersion = segmentsVersion;
-    // A check that was already running may not have known the version.
-    await this.look();
-    await this.look();
   }
 
   /**
@@ -327,7 +305,6 @@ export class StoreMarks {
       const mark = this.#markFrom(key, text);
       present.set(tags[i]!, mark);
       this.#store ??= mark.store;
-      this.#foundVersion = Math.max(this.#foundVersion, mark.version);
       this.#wantedVersion = Math.max(this.#wantedVersion, mark.version);
     }
     return { present, failures };
@@ -384,8 +361,7 @@ export class StoreMarks {
         `expected ${key} to be a mark, got ${JSON.stringify(text.slice(0, 80))}`,
       );
     const { layout = "packed", hashTags = true } = this.#deps;
-    const version =
-      this.#deps.version ?? (layout === "packed" ? segmentsVersion : formatOf(this.#deps).version);
+    const { version } = formatOf(this.#deps);
     const stored = mark.layout ?? "packed";
     if (stored !== layout && Object.hasOwn(formats, stored))
       throw new StoreError(

@@ -89,7 +89,7 @@ export class SurplusMarks {
 
   async #delete(): Promise<void> {
     const { servers, keys, writeMarks } = this.#deps;
-    if (this.#released.size === 0 || (await writeMarks.hasProcessesBefore("references"))) return;
+    if (this.#released.size === 0 || (await writeMarks.hasProcessesWithoutReferences())) return;
     await this.#drain(this.#released, (tag) =>
       servers.send(tag, [["EVAL", deleteScript, 2, keys.written(tag), keys.mark(tag)]]),
     );

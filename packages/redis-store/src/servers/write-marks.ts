@@ -4,7 +4,6 @@ import { StoreError, type TimeRange } from "@mon/store";
 import { type LateWrite, LateWrites } from "./late-writes.ts";
 import { evenWhenFull } from "./script.ts";
 import { pairsOf, type ServerCommands } from "./server-commands.ts";
-import type { CallOptions } from "./servers.ts";
 import { slotOf } from "./slot.ts";
 
 /** The last write mark that a process has set on each server. The next process uses it to detect data lost in between. */
@@ -36,8 +35,6 @@ export interface WriteMarksDeps {
   readonly marksKey: (tag: string) => string;
   readonly gapsKey: (tag: string) => string;
   readonly now: () => number;
-  /** Whether each mark also says that this process reads segments and logs its changes. */
-  readonly isPacked?: boolean;
   /** Called after each check with the state that the next process passes to `resume`. */
   readonly onMarked: (last: LastWrites) => void;
   /** Called with each gap that this process has found. */
@@ -59,13 +56,13 @@ const unsavedMsMax = 15_000;
 const savedLateWritesMax = 32;
 /** The maximum number of gaps stored for a server. It bounds the set if the server crashes repeatedly. */
 const gapsMax = 100;
-/** A process that reads segments repeats its mark in a field with this prefix. */
+/** Begins the fields that are not the mark of a process. */
 const segmentsPrefix = "segments:";
-/** A process that logs its changes has a field with its mark and its run id. Earlier releases skip it because of its prefix. */
-const changesPrefix = `${segmentsPrefix}changes:`;
+/** With the old packed layout, a process also had fields with these prefixes. Its successor has the same writer id. */
+const formerPrefixes = [segmentsPrefix, `${segmentsPrefix}changes:`];
 /**
- * A process of release 0.5.0 or later repeats its mark in a field with this prefix. It refers to each store mark that it knows, and
- * registers a host that resumes after a gap. Earlier releases skip the field because of its prefix.
+ * A process of release 0.5.0 or later repeats its mark in a field with this prefix. It refers to each store mark that it knows.
+ * Earlier releases skip the field because of its prefix.
  */
 const referencesPrefix = `${segmentsPrefix}references:`;
 /** The field whose value changes with each announced delete. */
@@ -75,8 +72,6 @@ const noticeMs = idleIntervalMs + 2 * intervalMs;
 const noticePeriodMs = 100;
 /** A process whose mark is this old is assumed to have exited. */
 const endedMs = 600_000;
-/** A process whose mark is this old may have died between a change and its entry in the change log. */
-const silentMs = 2 * idleIntervalMs;
 /**
  * Sets the fields of a mark, unless the stored mark is newer. A command from a broken connection may arrive after later ones, and
  * an older mark would look like lost data.
@@ -98,8 +93,6 @@ const setScript = `${evenWhenFull("KEYS[1]")} redis.call('HSET', KEYS[1], ARGV[1
 export class WriteMarks {
   readonly #deps: WriteMarksDeps;
   #writer = randomBytes(8).toString("hex");
-  /** Unlike the writer id, it changes with each restart. */
-  readonly #runId = randomBytes(8).toString("hex");
   readonly #marks = new Map<string, number>();
   /** The tags to which this process has sent a field. A command that has timed out may still have set it. */
   readonly #sent = new Set<string>();
@@ -194,9 +187,7 @@ export class WriteMarks {
   /** Removes this process's fields under a forgotten tag. @throws {ServerError} */
   async release(tag: string): Promise<void> {
     const { servers, marksKey } = this.#deps;
-    const fields = ["", segmentsPrefix, changesPrefix, referencesPrefix].map(
-      (prefix) => prefix + this.#writer,
-    );
+    const fields = ["", referencesPrefix, ...formerPrefixes].map((prefix) => prefix + this.#writer);
     await servers.send(tag, [["HDEL", marksKey(tag), ...fields]]);
   }
 
@@ -229,42 +220,18 @@ export class WriteMarks {
     this.#isDue = true;
   }
 
-  /** Whether a process of a release without a feature has used a primary lately. @throws {ServerError} */
-  async hasProcessesBefore(feature: "segments" | "references"): Promise<boolean> {
-    const prefix = feature === "segments" ? segmentsPrefix : referencesPrefix;
+  /** Whether a process of release 0.4.0 or earlier, which sets no references, has used a primary lately. @throws {ServerError} */
+  async hasProcessesWithoutReferences(): Promise<boolean> {
     const { servers, now } = this.#deps;
     const all = await Promise.all(servers.primaries().map(({ tag }) => this.#marksOf(tag)));
     return all.some((marks) =>
       [...marks].some(
         ([writer, atMs]) =>
           !writer.startsWith(segmentsPrefix) &&
-          marks.get(prefix + writer) !== atMs &&
+          marks.get(referencesPrefix + writer) !== atMs &&
           now() - Number(atMs) < endedMs,
       ),
     );
-  }
-
-  /**
-   * Returns ids that change whenever a process starts or stops setting marks, or one that logs no changes sets a mark. Returns
-   * undefined if such a process may still be running.
-   *
-   * @throws {ServerError}
-   */
-  async loggingProcesses(options: CallOptions): Promise<string[] | undefined> {
-    const { servers, now } = this.#deps;
-    const ids = new Set<string>();
-    for (const marks of await Promise.all(
-      servers.primaries().map(({ tag }) => this.#marksOf(tag, options)),
-    )) {
-      for (const [writer, atMs] of marks) {
-        if (writer.startsWith(segmentsPrefix)) continue;
-        const [loggedAtMs, runId = ""] = marks.get(changesPrefix + writer)?.split(" ") ?? [];
-        const ageMs = now() - Number(atMs);
-        if (loggedAtMs !== atMs && ageMs < endedMs) return undefined;
-        ids.add(loggedAtMs === atMs && ageMs < silentMs ? runId : atMs);
-      }
-    }
-    return [...ids].sort();
   }
 
   /**
@@ -287,8 +254,8 @@ export class WriteMarks {
     }
   }
 
-  async #marksOf(tag: string, options?: CallOptions): Promise<Map<string, string>> {
-    const [reply] = await this.#deps.servers.read(tag, [["HGETALL", this.#deps.marksKey(tag)]], options);
+  async #marksOf(tag: string): Promise<Map<string, string>> {
+    const [reply] = await this.#deps.servers.read(tag, [["HGETALL", this.#deps.marksKey(tag)]]);
     return new Map(pairsOf(reply).filter(([field]) => field !== deletedField));
   }
 
@@ -388,9 +355,7 @@ export class WriteMarks {
 
   #fieldsOf(mark: number): (string | number)[] {
     const writer = this.#writer;
-    const fields = [writer, mark, referencesPrefix + writer, mark];
-    if (!this.#deps.isPacked) return fields;
-    return [...fields, segmentsPrefix + writer, mark, changesPrefix + writer, `${mark} ${this.#runId}`];
+    return [writer, mark, referencesPrefix + writer, mark];
   }
 
   async #note(tag: string, range: TimeRange): Promise<void> {

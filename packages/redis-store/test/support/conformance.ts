@@ -1,5 +1,6 @@
 import type { MetricStore } from "@mon/store";
 import { type SetupOptions, storeConformance } from "@mon/store/conformance";
+import { ChunkMaker } from "@mon/store-engine/internal";
 import { afterAll, beforeAll, describe, expect } from "vitest";
 import {
   type DeploymentKind,
@@ -21,6 +22,8 @@ import { optionsOf } from "./servers.ts";
 /** The options of each store, so that it can be reopened. */
 const origins = new WeakMap<MetricStore, { options: RedisStoreOptions; deployment: RedisDeployment }>();
 let prefixes = 0;
+const maker = new ChunkMaker();
+afterAll(() => maker.close());
 
 /** A store under test, and the deployment that it runs on. */
 export interface ConformingStore {
@@ -70,7 +73,7 @@ function conformance({
       cluster: () => cluster,
     };
     const store =
-      layout === "plain" ? new PlainRedisStore(deps) : new RedisStore({ ...deps, chunkVersion: () => 2 });
+      layout === "plain" ? new PlainRedisStore(deps) : new RedisStore({ ...deps, engine: { maker } });
     await store.open();
     origins.set(store, { options: all, deployment });
     return store;
@@ -86,6 +89,7 @@ function conformance({
       return open(origins.get(store)!.options, "reopened");
     },
     checksConflicts: true,
+    reduces: layout === "packed",
     now: Date.now,
     seed: Number(process.env.SEED ?? 1),
     histories: seededCount(histories, fullHistories),

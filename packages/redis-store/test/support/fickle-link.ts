@@ -1,7 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ServerError } from "../../src/servers/server-error.ts";
 import type { Servers, SlotBatch, SlotOutcome } from "../../src/servers/servers.ts";
-import { commandUnits } from "../../src/wire/command-units.ts";
 
 /**
  * Injects the faults of networks and slot migrations into a store's writes. Batches are delayed past later ones, and links break,
@@ -12,8 +11,6 @@ export class FickleLink {
   readonly #random: () => number;
   readonly #late: (readonly SlotBatch[])[] = [];
   #cuts = 0;
-  /** The number of executed units that were plain commands, not script calls. */
-  plainUnits = 0;
 
   constructor(servers: Servers, random: () => number) {
     this.#send = servers.send.bind(servers);
@@ -44,12 +41,6 @@ export class FickleLink {
     }
     if (isSlow) for (let turns = 0; turns < 20; turns++) await nextTurn();
     const outcomes = await this.#send(batches);
-    for (const { commands } of batches) {
-      const text = Buffer.from(commands).toString("latin1");
-      this.plainUnits += commandUnits(commands).filter(
-        ({ start }) => !text.startsWith("EVALSHA", start + 9),
-      ).length;
-    }
     return outcomes.map((outcome) =>
       outcome.error !== undefined
         ? outcome
@@ -59,7 +50,7 @@ export class FickleLink {
 }
 
 /** Returns the error that a caller gets when its link breaks. */
-export function cut(): ServerError {
+function cut(): ServerError {
   const facts = { fault: "cut", isRetryable: true, isInDoubt: true, retryDelayMs: 1 } as const;
   return new ServerError("STORE_UNAVAILABLE", "the link was cut", facts);
 }

@@ -1,4 +1,4 @@
-/** Writes keys of the old packed layout, as docs/formats/redis.md describes them. The fixtures of releases have its other forms. */
+/** Writes keys of the old packed layout, as docs/formats/redis-old.md describes them. The fixtures of releases have its other forms. */
 import { blockStart, encodeChunk, type Fragment } from "@mon/store";
 import { ColumnBuilder } from "@mon/store/internal";
 import type { Cluster, Redis } from "ioredis";

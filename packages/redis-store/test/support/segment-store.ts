@@ -3,7 +3,7 @@ import { type Fragment, fragmentFromSamples, type SampleSelector } from "@mon/st
 import { allTime } from "@mon/store/internal";
 import { expect, onTestFinished } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
-import { SegmentStore, type SegmentStoreDeps } from "../../src/segment-store/segment-store.ts";
+import { RedisStore, type RedisStoreDeps } from "../../src/index.ts";
 
 export const hourMs = 3_600_000;
 export const dayMs: number = 24 * hourMs;
@@ -14,10 +14,8 @@ export async function hurry(ms: number, signal: AbortSignal): Promise<void> {
 }
 
 /** Makes a store that is closed when the test ends. It belongs to a cluster, so that a delete waits for no closed process. */
-export function createStore(
-  deps: Partial<SegmentStoreDeps> & Pick<SegmentStoreDeps, "servers">,
-): SegmentStore {
-  const store = new SegmentStore({
+export function createStore(deps: Partial<RedisStoreDeps> & Pick<RedisStoreDeps, "servers">): RedisStore {
+  const store = new RedisStore({
     now: Date.now,
     cluster: () => "ours",
     ...deps,
@@ -26,7 +24,7 @@ export function createStore(
   return store;
 }
 
-export async function openStore(deps: Parameters<typeof createStore>[0]): Promise<SegmentStore> {
+export async function openStore(deps: Parameters<typeof createStore>[0]): Promise<RedisStore> {
   const store = createStore(deps);
   await store.open();
   return store;
@@ -40,13 +38,13 @@ export function report(hostId: string, timestampMs: number, values: Record<strin
   );
 }
 
-export async function store(target: Pick<SegmentStore, "write">, ...fragments: Fragment[]): Promise<void> {
+export async function store(target: Pick<RedisStore, "write">, ...fragments: Fragment[]): Promise<void> {
   for (const result of await target.write(fragments)) expect(result).toMatchObject({ status: "stored" });
 }
 
 /** Returns the values of each series as `host name`, and what is missing. */
 export async function valuesOf(
-  source: Pick<SegmentStore, "select">,
+  source: Pick<RedisStore, "select">,
   selector: Partial<SampleSelector> = {},
 ): Promise<Record<string, unknown[]>> {
   const hosts = await collect(source.select({ range: allTime, ...selector }));

@@ -22,3 +22,15 @@ export function coveringReasons(reasons: Iterable<string>): Map<string, string> 
 export function distinctReasons(reasons: Iterable<string>): Set<string> {
   return new Set(coveringReasons(reasons).values());
 }
+
+const unmoved = "are still being moved to the new layout in Redis";
+
+/** Says that some data is missing only until a migration has moved it. @param what - in the plural */
+export function unmovedReason(what: string): string {
+  return `${what} ${unmoved}`;
+}
+
+/** Whether a text has an {@link unmovedReason}. */
+export function isUnmovedReason(text: string): boolean {
+  return text.includes(unmoved);
+}

@@ -1,5 +1,6 @@
 import type { GroupEvaluator, Rule, RuleStatus } from "@mon/alerts";
 import { addGauges } from "@mon/runtime";
+import { isUnmovedReason } from "@mon/store/internal";
 import type { Registry } from "prom-client";
 
 /** A group that this broker currently evaluates. */
@@ -27,6 +28,11 @@ const heldLastingMs = 15_000;
 const outageLagMs = 5_000;
 const textsMax = 10;
 const textLengthMax = 400;
+
+/** A migration has its own notice, and ends by itself. */
+function lacksData({ isPartial, lastError }: RuleStatus): boolean {
+  return isPartial === true && !lastError.split("; ").every(isUnmovedReason);
+}
 
 /** Tracks which of this broker's rules fail, get partial results, are late or are held. */
 export class RuleHealth {
@@ -133,7 +139,7 @@ export class RuleHealth {
       // A held rule has no result. It counts until its next evaluation, if its result would be partial.
       const wouldBePartial = ({ rule, evaluatedAtMs }: RuleStatus): boolean =>
         lacksHolders && this.#heldAfterMs.get(rule) === evaluatedAtMs;
-      const rules = evaluator.rules.filter((status) => status.isPartial || wouldBePartial(status)).length;
+      const rules = evaluator.rules.filter((status) => lacksData(status) || wouldBePartial(status)).length;
       if (rules === 0) continue;
       const key = JSON.stringify([file, evaluator.group.name]);
       const headStartMs = isHeld && lacksHolders ? lastingMs - heldLastingMs : 0;

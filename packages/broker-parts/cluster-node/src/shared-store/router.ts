@@ -2,7 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { type ClusterState, type RingState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
 import type { IntakeRoutes } from "@mon/intake";
-import type { Fragment, Partition, WriteFate } from "@mon/store";
+import type { Fragment, WriteFate } from "@mon/store";
 import type { Appender } from "@mon/store/internal";
 import { rowCountOf } from "@mon/store/internal";
 import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
@@ -61,14 +61,9 @@ export class Router implements IntakeRoutes {
     return keeper === nodeId ? "" : keeper;
   }
 
-  /** Whether this broker is responsible for the upkeep of a block. */
-  owns({ hostId, blockStartMs }: Partition): boolean {
-    return this.laneOf({ hostId, timestampMs: blockStartMs }) === "";
-  }
-
   /** Whether this broker is responsible for store-wide upkeep. That falls to the owner of a fixed block of the empty host id. */
   get isCaretaker(): boolean {
-    return this.owns({ hostId: "", blockStartMs: 0 });
+    return this.laneOf({ hostId: "", timestampMs: 0 }) === "";
   }
 
   async write(lane: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {

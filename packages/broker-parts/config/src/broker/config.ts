@@ -155,8 +155,6 @@ export interface BrokerConfig {
       readonly prefix: string;
       readonly layout: "packed" | "plain";
       readonly hashTags: boolean;
-      /** Divides an hour. */
-      readonly bucketMs: number;
       readonly connectionsPerNode: number;
       readonly commandTimeoutMs: number;
       readonly copies: number | undefined;

@@ -144,10 +144,6 @@ export const rules: readonly Rule<BrokerConfig>[] = [
     check: ({ cluster }) => (cluster.votersMax % 2 === 1 ? undefined : "1, 3, 5 or 7"),
   },
   {
-    paths: ["store.redis.bucketMs"],
-    check: ({ store }) => (hour % store.redis.bucketMs === 0 ? undefined : "a duration that divides an hour"),
-  },
-  {
     paths: ["store.backup.everyMs"],
     check: ({ store: { backup } }) =>
       backup.everyMs === 0 || backup.everyMs >= minute ? undefined : "0, or at least a minute",

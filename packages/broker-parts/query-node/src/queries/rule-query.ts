@@ -1,5 +1,6 @@
 import type { Expression, VectorSample } from "@mon/promql";
 import { StoreError } from "@mon/store";
+import { isUnmovedReason } from "@mon/store/internal";
 import { ApiError } from "../api-error.ts";
 import { loadEngine } from "../load-engine.ts";
 import type { StoredSeries } from "../series/host-series-source.ts";
@@ -41,4 +42,9 @@ export async function evaluateRule(
   const samples = series.map(instantSample);
   const { samplesRead, cpuMs } = query.meter!;
   return { samples, missing, hasData: samplesRead > 0, cost: { samples: samplesRead, cpuMs } };
+}
+
+/** Empties a result that lacks samples which a migration has yet to move. They would make `absent`, `no_data` and lower thresholds fire. */
+export function heldWhileMigrating(result: RuleResult): RuleResult {
+  return result.missing.some(isUnmovedReason) ? { ...result, samples: [], hasData: true } : result;
 }

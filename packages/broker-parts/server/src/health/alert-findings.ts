@@ -9,7 +9,7 @@ const rulesMax = 5;
 const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonNotReady: ["broker_impaired", "reports_refused", "store_unavailable", "clock_off"],
   MonStoreUnavailable: ["store_unavailable"],
-  MonRedisShardDown: ["reports_refused"],
+  MonRedisShardDown: ["reports_refused", "shard_unavailable"],
   MonStoreDamaged: ["data_damaged"],
   MonBackupFailed: ["backup_failed"],
   MonBackupMissing: ["backup_failed"],

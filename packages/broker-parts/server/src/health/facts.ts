@@ -135,9 +135,13 @@ export interface StoreFacts {
   readonly unavailable?: string | undefined;
   /** Why some shards do not accept writes, while the others do. */
   readonly unavailableShards?: readonly string[] | undefined;
+  /** Whether the reports go to the other shards meanwhile. */
+  readonly avoidsUnavailableShards?: boolean | undefined;
   /** The single failures that would stop writes. */
   readonly redundancyWarnings?: readonly string[] | undefined;
   readonly flushFailure?: string | undefined;
+  /** What a migration of the layout has yet to move. */
+  readonly migration?: string | undefined;
   /** What was lost or cannot be read. */
   readonly damage: readonly string[];
   /** What puts data at risk. */

@@ -15,6 +15,7 @@ export type Severity = (typeof severities)[number];
 export const findingKinds = [
   "reports_refused",
   "store_unavailable",
+  "shard_unavailable",
   "clock_off",
   "broker_down",
   "broker_impaired",
@@ -64,6 +65,7 @@ export const findingKinds = [
   "restart_needed",
   "store_at_risk",
   "store_filling",
+  "store_migrating",
   "starting",
   "draining",
 ] as const;

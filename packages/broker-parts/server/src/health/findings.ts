@@ -70,7 +70,9 @@ function storeFindings(
   {
     unavailable,
     unavailableShards = [],
+    avoidsUnavailableShards = false,
     flushFailure,
+    migration,
     damage,
     warnings = [],
     redundancyWarnings = [],
@@ -94,9 +96,16 @@ function storeFindings(
   };
   return [
     ...(unavailable === undefined ? [] : [away]),
-    ...few("reports_refused", "critical", unavailableShards, "").map((finding) => ({
+    ...few(
+      avoidsUnavailableShards ? "shard_unavailable" : "reports_refused",
+      "critical",
+      unavailableShards,
+      "",
+    ).map((finding) => ({
       ...finding,
-      meaning: "the reports of some hosts are refused",
+      meaning: avoidsUnavailableShards
+        ? "reports go to the other shards, and queries that need this one may fail"
+        : "the reports of some hosts are refused",
       remedy: remedyFor(finding.summary),
     })),
     ...(flushFailure === undefined || flushFailure === unavailable
@@ -110,6 +119,10 @@ function storeFindings(
     ),
     ...few("store_at_risk", "warning", redundancyWarnings, ""),
     ...few("store_at_risk", "notice", warnings, ""),
+    ...few("store_migrating", "notice", migration === undefined ? [] : [migration], "").map((finding) => ({
+      ...finding,
+      meaning: "queries over that time are partial, rules that read it wait, and backups fail",
+    })),
   ];
 }
 
@@ -117,6 +130,8 @@ function storeFindings(
 function remedyFor(unavailable: string): string {
   if (/slot \d+ is being moved/.test(unavailable))
     return "wait for the reshard, or run redis-cli --cluster fix if it was interrupted";
+  if (/process of an earlier release/.test(unavailable))
+    return "this broker starts the migration by itself once the last of them has stopped";
   if (/store\.redis\.acceptsLoss/.test(unavailable))
     return "change that setting of Redis; the broker then accepts reports within seconds";
   if (/\b(?:WRONGPASS|NOAUTH)\b/.test(unavailable))

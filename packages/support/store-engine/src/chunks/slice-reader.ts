@@ -33,7 +33,7 @@ export interface HostView {
 const missingLimit = 20;
 
 /**
- * Reads the columns of one host as of one moment (R15). It yields a slice for each block that has data, and several when a block has
+ * Reads the columns of one host as of one moment. It yields a slice for each block that has data, and several when a block has
  * more samples than a slice may. What cannot be read is named in the slice where it would have been.
  */
 export async function* readColumns(deps: ReadDeps, request: ReadRequest): AsyncGenerator<ColumnSlice> {

@@ -109,12 +109,6 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
     description:
       "Puts the host id of each key in braces. `false` gives keys such as `monitor:hosts:web-1`, and needs a new store with the plain layout.",
   }),
-  bucketMs: key(duration({ min: 1, max: hour }), {
-    default: hour,
-    restart: true,
-    description:
-      "Time span of a host's reports that share one key. It must divide an hour. 1 ms makes a key for each timestamp, which takes more memory and CPU. Packed layout only.",
-  }),
   connectionsPerNode: key(integer({ min: 1, max: 64 }), {
     default: 1,
     restart: true,

@@ -12,7 +12,7 @@ const levelKeys: Keys<BrokerConfig["store"]["level"]> = {
     default: 32 * MiB,
     restart: true,
     description:
-      "Amount of reports that triggers a flush of the journal to segments. Up to twice as much is held in the journal and in memory, and is replayed at startup.",
+      "Amount of reports that triggers a flush of the journal to segments. Up to twice as much is held in the journal and in memory, and is replayed at startup. This key and the next also apply to the packed Redis layout.",
   }),
   generationAgeMs: key(duration({ min: second, max: day }), {
     default: 30 * minute,
@@ -28,7 +28,7 @@ const levelKeys: Keys<BrokerConfig["store"]["level"]> = {
     default: 128 * MiB,
     restart: true,
     description:
-      "Size of the cache for indexes of segments, and of LevelDB's cache. Blocks of samples get half as much in addition.",
+      "Size of the cache for indexes of segments, also with the packed Redis layout, and of LevelDB's cache. Blocks of samples get half as much in addition.",
   }),
   openCheckBytes: key(bytes({ min: 0, max: 1_024 * GiB }), {
     default: 64 * MiB,

@@ -1,3 +1,0 @@
-import { engineConformance } from "./support/engine-conformance.ts";
-
-engineConformance("cluster");
