@@ -296,15 +296,21 @@ export class RawNode {
   /**
    * Reports that a snapshot of this node is durable, and compacts the log before it except the trailing entries.
    *
+   * @param keptAfter - the entries after this index stay too
    * @returns the position for `LogStore.compact`; undefined when there is nothing to compact
    */
-  snapshotSaved(snapshot: SnapshotMeta): LogPosition | undefined {
+  snapshotSaved(snapshot: SnapshotMeta, keptAfter: LogIndex = snapshot.index): LogPosition | undefined {
     const raft = this.#raft;
     if (raft.snapshot !== undefined && snapshot.index <= raft.snapshot.index) {
       return undefined;
     }
     raft.snapshot = snapshot;
-    const index = Math.min(snapshot.index - raft.options.trailingEntries, raft.log.applied, raft.log.stable);
+    const index = Math.min(
+      snapshot.index - raft.options.trailingEntries,
+      keptAfter,
+      raft.log.applied,
+      raft.log.stable,
+    );
     if (index <= raft.log.base.index) {
       return undefined;
     }

@@ -1,5 +1,6 @@
 import type { Application } from "../core/ready.ts";
-import type { NodeId } from "../entry.ts";
+import type { Status } from "../core/status.ts";
+import type { LogIndex, NodeId } from "../entry.ts";
 
 /** Without a fixed number of entries, a snapshot waits for this many, or for this many bytes of them. */
 const logMin = { entries: 8192, bytes: 64 << 20 } as const;
@@ -8,12 +9,17 @@ const logShare = { min: 1 / 2, max: 3 / 4 } as const;
 /** What an entry takes in a log beside its data. */
 const entryBytes = 32;
 
-/** Decides when a node takes its next snapshot. */
+/** A leader keeps its log for members that are catching up through at most this many snapshots in a row. */
+const keptSnapshotsMax = 8;
+
+/** Decides when a node takes its next snapshot, and which entries it then keeps. */
 export class SnapshotPolicy {
   readonly #everyEntries: number | undefined;
   readonly #logShare: number;
   /** The size of the entries that were applied since the last snapshot began. */
   #bytes = 0;
+  /** The indexes of the last snapshots, oldest first. */
+  readonly #indexes: LogIndex[] = [];
 
   /**
    * @param id - selects the node's share, so that the members of a cluster do not all write a large snapshot at once
@@ -39,6 +45,21 @@ export class SnapshotPolicy {
     if (this.#everyEntries !== undefined) return this.#everyEntries > 0 && entries >= this.#everyEntries;
     const isLong = entries >= logMin.entries || this.#bytes >= logMin.bytes;
     return isLong && this.#bytes >= this.#logShare * lastBytes;
+  }
+
+  /**
+   * Returns the index after which members that are catching up still need the log. Without those entries, a member under steady load would
+   * get one snapshot after another. Call it once for each new snapshot.
+   */
+  keptAfter(snapshotIndex: LogIndex, { base, progress }: Pick<Status, "base" | "progress">): LogIndex {
+    if (this.#everyEntries !== undefined) return snapshotIndex;
+    const oldest = this.#indexes.push(snapshotIndex) > keptSnapshotsMax ? this.#indexes.shift()! : 0;
+    const needed = progress
+      .filter(({ state, recentlyActive }) => state !== "probe" || recentlyActive)
+      .map(({ state, pendingSnapshot, match, next }) =>
+        state === "snapshot" ? pendingSnapshot : state === "probe" ? next - 1 : match,
+      );
+    return Math.min(snapshotIndex, ...needed.filter((index) => index >= Math.max(base.index, oldest)));
   }
 }
 

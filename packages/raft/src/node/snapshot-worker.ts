@@ -12,6 +12,7 @@ export class SnapshotWorker<Result> {
   readonly #engine: Engine;
   readonly #machine: StateMachine<Result>;
   readonly #applier: Applier<Result>;
+  readonly #policy: SnapshotPolicy;
   #compacting = false;
 
   constructor(
@@ -24,8 +25,8 @@ export class SnapshotWorker<Result> {
     this.#machine = machine;
     this.#applier = applier;
     const { deps, options, signal } = engine;
-    const policy = new SnapshotPolicy(engine.raw.status().id, options.snapshotEveryEntries);
-    this.taker = new SnapshotTaker(deps.snapshots, latest, policy, signal);
+    this.#policy = new SnapshotPolicy(engine.raw.status().id, options.snapshotEveryEntries);
+    this.taker = new SnapshotTaker(deps.snapshots, latest, this.#policy, signal);
   }
 
   /** Starts a requested snapshot once no entries are being applied, so that the state machine's state is that of the last applied index. */
@@ -73,7 +74,7 @@ export class SnapshotWorker<Result> {
       // deleted yet.
       return;
     }
-    const base = engine.raw.snapshotSaved(meta);
+    const base = engine.raw.snapshotSaved(meta, this.#policy.keptAfter(meta.index, engine.raw.status()));
     // While a compaction is running, the next snapshot does the rest.
     if (base !== undefined && !this.#compacting) {
       this.#compacting = true;

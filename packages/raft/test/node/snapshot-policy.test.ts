@@ -36,3 +36,21 @@ it("keeps to a fixed number of entries, or to none", () => {
   expect(snapshotsOf(new SnapshotPolicy("a", 10), 28 * MB, 30, 1)).toEqual([10, 20, 30]);
   expect(snapshotsOf(new SnapshotPolicy("a", 0), 1, 9_000, 1)).toEqual([]);
 });
+
+it("keeps the log for members that are catching up, for at most eight snapshots", () => {
+  const keptAfter = (policy: SnapshotPolicy, index: number, ...members: object[]) =>
+    policy.keptAfter(index, {
+      base: { index: 10, term: 1 },
+      progress: members.map((member) => ({ match: 0, next: 1, recentlyActive: true, ...member })) as never,
+    });
+  const fresh = () => new SnapshotPolicy("a", undefined);
+  const receiving = { state: "snapshot", pendingSnapshot: 50 };
+  expect(keptAfter(fresh(), 100, receiving, { state: "replicate", match: 70 })).toBe(50);
+  expect(keptAfter(fresh(), 100, { state: "replicate", match: 70 }, { state: "probe" })).toBe(70);
+  expect(keptAfter(fresh(), 100, { state: "probe", next: 51 })).toBe(50);
+  expect(keptAfter(fresh(), 100, { state: "probe", next: 51, recentlyActive: false })).toBe(100);
+  expect(keptAfter(new SnapshotPolicy("a", 10), 100, receiving)).toBe(100);
+  const policy = fresh();
+  const kept = Array.from({ length: 9 }, (_, i) => keptAfter(policy, 100 * (i + 1), receiving));
+  expect(kept).toEqual([...Array(8).fill(50), 900]);
+});
