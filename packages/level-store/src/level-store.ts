@@ -1,3 +1,4 @@
+import { assertOptionNames } from "@mon/base/internal";
 import type { CompleteStore, Expiry } from "@mon/store/internal";
 import {
   type ChunkMaker,
@@ -38,6 +39,18 @@ export interface LevelStoreDeps {
   readonly options?: LevelStoreOptions;
 }
 
+const depNames: readonly (keyof LevelStoreDeps)[] = [
+  "directory",
+  "now",
+  "logger",
+  "wait",
+  "maker",
+  "retentionMs",
+  "expiry",
+  "keepsReserve",
+  "options",
+];
+
 /**
  * A `MetricStore` in a directory, for one machine: what is written goes to a journal, in group-committed, synced
  * records, and from there to segment files, which are sorted by series. Everything has a checksum and a sequence number, so that what is lost or
@@ -50,8 +63,13 @@ export class LevelStore extends EngineStore implements CompleteStore {
   readonly kind = "level";
   readonly durability = "fsync";
 
-  /** @throws {RangeError} when an option is out of range */
+  /**
+   * @throws {TypeError} when an option is unknown or misplaced
+   * @throws {RangeError} when an option is out of range
+   */
   constructor(deps: LevelStoreDeps) {
+    assertOptionNames("LevelStore", deps, depNames);
+    assertOptionNames("LevelStore.options", deps.options ?? {}, Object.keys(resolveOptions()));
     const { directory, now, logger, keepsReserve = false } = deps;
     super(
       deps,

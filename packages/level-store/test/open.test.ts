@@ -222,6 +222,12 @@ it("keeps instants before 1970 in order", async () => {
 });
 
 it("names the option that is out of range", () => {
+  expect(() => new LevelStore({ directory: "x", now, cacheBytes: 1 } as never)).toThrow(
+    "has no option cacheBytes",
+  );
+  expect(() => new LevelStore({ directory: "x", now, options: { retentionMs: 1 } } as never)).toThrow(
+    "LevelStore.options has no option retentionMs",
+  );
   expect(() => new LevelStore({ directory: "x", now, options: { writeBufferBytes: 1 } })).toThrow(
     "expected writeBufferBytes to be an integer from 65536 to 33554432, got 1",
   );

@@ -37,9 +37,9 @@ const queue: Record<keyof ReportQueueOptions, 1> = {
 const onlyPlain = ["hashTags", "rememberedHosts"];
 
 /**
- * Warns of the options of a store that have no effect, which JavaScript does not check.
+ * Refuses the options of a store that would have no effect, which JavaScript does not check.
  *
- * @throws {TypeError} if there are no servers, or the packed store is given a client and no other way to its servers
+ * @throws {TypeError} if an option is unknown or misplaced, there are no servers, or the packed store is given a client and no other way to its servers
  */
 export function checkArguments(store: "RedisStore" | "PlainRedisStore", given: object): void {
   const isPlain = store === "PlainRedisStore";
@@ -70,9 +70,7 @@ export function checkArguments(store: "RedisStore" | "PlainRedisStore", given: o
         home === undefined
           ? "see the README for the names"
           : `pass it as { ${home === "" ? name : `${home}: { ${name} }`} }`;
-      process.emitWarning(`${store} ignores ${place && `${place}.`}${name}: ${remedy}`, {
-        code: "STORE_IGNORED_OPTION",
-      });
+      throw new TypeError(`${store} has no option ${place && `${place}.`}${name}: ${remedy}`);
     }
   }
 }

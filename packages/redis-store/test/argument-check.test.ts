@@ -1,29 +1,24 @@
 import { fragmentFromSamples } from "@mon/store";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { PlainRedisStore, RedisStore } from "../src/index.ts";
 
 const url = "redis://127.0.0.1:1";
 
-it.each([RedisStore, PlainRedisStore])("$name warns of unknown and misplaced options", (Store) => {
-  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+it.each([RedisStore, PlainRedisStore])("$name refuses unknown and misplaced options", (Store) => {
   new Store({
     servers: { url, database: 1 },
     now: Date.now,
     options: { prefix: "a", maxSeriesPerSource: 5 },
     queue: { copies: 1 },
   });
-  expect(warn).not.toHaveBeenCalled();
-  new Store({
-    servers: { url, pasword: "secret" },
-    now: Date.now,
-    prefix: "a",
-    options: { tls: true },
-  } as never);
-  expect(warn.mock.calls.map(([message]) => String(message).replace(Store.name, "it"))).toEqual([
-    "it ignores prefix: pass it as { options: { prefix } }",
-    "it ignores servers.pasword: see the README for the names",
-    "it ignores options.tls: pass it as { servers: { tls } }",
-  ]);
+  for (const [wrong, message] of [
+    [{ retentionMs: 1 }, "retentionMs: pass it as { options: { retentionMs } }"],
+    [{ servers: { url, pasword: "secret" } }, "servers.pasword: see the README for the names"],
+    [{ options: { tls: true } }, "options.tls: pass it as { servers: { tls } }"],
+  ] as const)
+    expect(() => new Store({ servers: { url }, now: Date.now, ...wrong } as never)).toThrow(
+      new TypeError(`${Store.name} has no option ${message}`),
+    );
 });
 
 it.each([RedisStore, PlainRedisStore])("$name says where a url belongs", (Store) => {

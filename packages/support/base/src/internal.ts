@@ -33,6 +33,7 @@ export {
 export { InvalidInputError, isInvalidDocument } from "./invalid-input.ts";
 export { MessageError, type MessageErrorCode } from "./message-error.ts";
 export { asNewerVersion, isNewerVersion } from "./newer-version.ts";
+export { assertOptionNames } from "./option-names.ts";
 export { SequentialMap } from "./sequential-map.ts";
 export { sleep } from "./sleep.ts";
 export { decompress, decompressedSize } from "./snappy.ts";
