@@ -147,24 +147,28 @@ describe.runIf(process.env.MON_TEST === "full")("the Redis Cluster of the Compos
     await expectFindings();
   });
 
-  test("refuses some writes after two failures in a shard, which counts as downtime and not as damage", async () => {
+  test("refuses writes after two failures in a shard, which counts as downtime and not as damage", async () => {
     const replicas = ["redis-6", "redis-9"].map(serverOf);
     const canaryFailures = (broker: BrokerProcess) =>
       metricOf(broker, "mon_canary_consecutive_failures", { step: "write" });
     await Promise.all(replicas.map((server) => server.kill()));
     for (const broker of brokers) {
+      // This shard has the journals of the packed layout, which therefore refuses all reports.
+      const isPacked = broker === brokers[0];
       await expect.poll(() => canaryFailures(broker), waiting).toBeGreaterThanOrEqual(2);
       const { findings, store, availability, refusesReports } = await broker.admin.status({});
       expect(findings[0]).toMatchObject({
-        kind: "reports_refused",
+        kind: isPacked ? "store_unavailable" : "reports_refused",
         remedy: expect.stringContaining("add a replica"),
       });
-      expect([store!.damage, refusesReports]).toEqual([[], false]);
+      expect([store!.damage, refusesReports]).toEqual([[], isPacked]);
       await expect
         .poll(() => metricOf(broker, "mon_availability_ratio", { window: "1h" }), waiting)
         .toBeLessThan(availability!.hourPercent / 100 - 0.01);
     }
     await Promise.all(replicas.map((server) => server.start()));
+    // Redis may have given the primary a replica of another shard.
+    await formCluster();
     await expectFindings();
     await expectWritesAndReads();
     for (const broker of brokers) {

@@ -1,5 +1,6 @@
 import type { PlainRedisStore, RedisStore } from "@mon/redis-store";
 import type { RedisLayout } from "@mon/redis-store/internal";
+import { StoreError } from "@mon/store";
 import { Redis } from "ioredis";
 import type { RedisDeployment } from "../../harness/redis/deployment.ts";
 import type { RedisServer } from "../../harness/redis/redis-server.ts";
@@ -26,6 +27,23 @@ export interface FaultContext<Store extends ReportedStore = RedisStore | PlainRe
   readonly alarm: (text: string) => void;
   /** The warnings that the store has logged. */
   readonly warnings: readonly string[];
+}
+
+/** What a scenario has before the store is opened. */
+export type PreparationContext = Pick<FaultContext, "deployment" | "ledger" | "random" | "note">;
+
+/** Flushes the journal of the store and merges. It tries again while the store is unavailable. */
+export async function flush({ store, note }: FaultContext): Promise<void> {
+  const isFlushed = (): Promise<boolean> =>
+    store.pack(Number.MAX_SAFE_INTEGER).then(
+      () => true,
+      (error: unknown) => {
+        if (error instanceof StoreError && error.code === "STORE_UNAVAILABLE") return false;
+        throw error;
+      },
+    );
+  await until("a flush", isFlushed, 60_000);
+  note("flushes");
 }
 
 /** Sends a command directly to one server, bypassing the code under test. */

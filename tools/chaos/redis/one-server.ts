@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../../harness/until.ts";
-import { admin, type FaultContext, primariesOf } from "./fault-context.ts";
+import { admin, type FaultContext, flush, primariesOf } from "./fault-context.ts";
 
 /** How much memory the server may still allocate before it refuses writes. */
 const roomBytes = 400_000;
@@ -22,6 +22,10 @@ export async function emptyServer(context: FaultContext): Promise<void> {
     async () => (await store.stats()).damage.length > damageBefore,
     15_000,
   );
+  if (context.layout === "plain") return;
+  // The packed layout stores again what it has in memory, and its reads are partial until the loss of the rest is ended.
+  await flush(context);
+  for (const { id } of await store.lossRecords()) await store.endLoss(id);
 }
 
 /** Lowers `maxmemory` until the server refuses writes, checks that reads still work, and then removes the limit. */

@@ -1,58 +1,40 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import path from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { serversOf } from "../../harness/redis/deployment.ts";
-import { resolveNode, root } from "../../setup.mjs";
-import type { FaultContext } from "./fault-context.ts";
-import { type PackingTask, packingSteps } from "./packing-step.ts";
+import { type FaultContext, flush } from "./fault-context.ts";
+import { runTask, type Step, type StoreTask } from "./store-task.ts";
 
-const processFile = fileURLToPath(new URL("packer-process.ts", import.meta.url));
-
-/** A packer spends most of its short life starting up. One that exits normally fills this compile cache for the next ones. */
-const compileCache = path.join(root, "node_modules", ".cache", "mon-chaos");
-/** How long a packer may take. The last one packs what the whole round has written, which is more on a slow machine. */
-const packerTimeoutMs = 300_000;
+const steps: readonly Step[] = [
+  "during segment",
+  "after segment",
+  "before manifest",
+  "during manifest",
+  "after manifest",
+];
 const attemptsMax = 20;
 
 /**
- * Kills a packing process at each step in turn, while late reports arrive and another packer runs concurrently. A final
+ * Kills a process at each step of its flushes and merges in turn, while reports arrive and this process flushes and merges too. A final
  * process then packs to completion.
  */
 export async function killPackers(context: FaultContext): Promise<void> {
+  const task: StoreTask = { servers: serversOf(context.deployment), prefix: context.prefix, work: "pack" };
   const own = packAgain(context);
   try {
-    for (const step of packingSteps) {
-      // The crash is in one of the first blocks, so that the packer is likely to reach it.
-      const task = { ...taskOf(context), step, nth: 1 + Math.floor(context.random() * 4) };
-      await runUntilKilled(context, task);
+    for (const step of steps) {
+      await runUntilKilled(context, { ...task, step });
       context.note(`killed ${step}`);
     }
   } finally {
     await own.stop();
   }
-  const { code, signal, output } = await runPacker(taskOf(context));
-  if (code !== 0) throw new Error(`the packer failed: ${signal ?? code}`);
-  context.note("blocks packed in the end", Number(output));
+  await runTask(task);
 }
 
-/**
- * Runs packers until one is killed. One may find no work because of the concurrent packer, and is then retried after more
- * reports.
- */
-async function runUntilKilled(context: FaultContext, task: PackingTask): Promise<void> {
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const { code, signal } = await runPacker(task);
-    if (signal === "SIGKILL") return;
-    if (code !== 0) throw new Error(`the packer was not killed ${task.step}: ${signal ?? code}`);
-    await context.workload.flows("a packing without an end");
-  }
+/** Runs packers until one is killed. One may have too little work because of the concurrent packer. */
+async function runUntilKilled(context: FaultContext, task: StoreTask): Promise<void> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++)
+    if (await runTask({ ...task, nth: 1 + Math.floor(context.random() * 3) })) return;
   throw new Error(`no packer reached ${task.step} in ${attemptsMax} attempts`);
-}
-
-function taskOf({ deployment, prefix }: FaultContext): PackingTask {
-  return { servers: serversOf(deployment), prefix };
 }
 
 /** Packs repeatedly in this process, to compete with the child processes. */
@@ -60,34 +42,17 @@ function packAgain(context: FaultContext): { stop(): Promise<void> } {
   let isStopped = false;
   const work = (async () => {
     while (!isStopped) {
-      const { blocks } = await context.store.pack(Date.now());
-      if (blocks > 0) context.note("blocks packed beside", blocks);
+      await flush(context);
       await context.workload.flows("packing");
-      await delay(context.random() * 500);
+      await delay(context.random() * 2_000);
     }
   })();
+  // `stop` reports a failure.
+  work.catch(() => {});
   return {
     stop: async () => {
       isStopped = true;
       await work;
     },
   };
-}
-
-async function runPacker(task: PackingTask): Promise<{
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
-  readonly output: string;
-}> {
-  const child = spawn(resolveNode(), ["--conditions=@mon/source", processFile], {
-    env: { ...process.env, NODE_COMPILE_CACHE: compileCache, MON_PACKING_TASK: JSON.stringify(task) },
-    stdio: ["ignore", "pipe", "inherit"],
-    timeout: packerTimeoutMs,
-  });
-  let output = "";
-  child.stdout.on("data", (piece: Buffer) => {
-    output += piece.toString();
-  });
-  const [code, signal] = (await once(child, "close")) as [number | null, NodeJS.Signals | null];
-  return { code, signal, output };
 }

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { RedisServer } from "../../harness/redis/redis-server.ts";
 import { until } from "../../harness/until.ts";
-import { admin, type FaultContext, pick, primariesOf, replicasInSync } from "./fault-context.ts";
+import { admin, type FaultContext, flush, pick, primariesOf, replicasInSync } from "./fault-context.ts";
 
 /** The number of slots that a round migrates with individual commands. */
 const slotsByHand = 6;
@@ -14,14 +14,14 @@ const stepsMax = 6;
 const slotsResharded = 500;
 
 /**
- * Moves slots of hosts that are written to, a few keys at a time and with pauses, so that hosts are split between two
- * servers while they report.
+ * Moves slots that are in use, a few keys at a time and with pauses, so that they are split between two servers while hosts report. The
+ * packed layout also flushes meanwhile.
  */
 export async function migrateSlots(context: FaultContext): Promise<void> {
   for (let i = 0; i < slotsByHand; i++) {
-    const hostId = pick(context, context.ledger.hostIds);
+    const tag = await tagInUse(context, i);
     const primaries = primariesOf(context);
-    const slot = String(await admin(primaries[0]!, "CLUSTER", "KEYSLOT", hostId));
+    const slot = String(await admin(primaries[0]!, "CLUSTER", "KEYSLOT", tag));
     const source = await ownerOf(primaries, Number(slot));
     const target = pick(
       context,
@@ -39,11 +39,20 @@ export async function migrateSlots(context: FaultContext): Promise<void> {
       if (keys.length === 0) break;
       await admin(source, "MIGRATE", "127.0.0.1", String(target.port), "", "0", "5000", "KEYS", ...keys);
       context.note("keys moved", keys.length);
+      if (context.layout === "packed") await flush(context);
     }
     for (const server of [target, source, ...primaries])
       await admin(server, "CLUSTER", "SETSLOT", slot, "NODE", targetId);
     context.note("slots moved by hand");
   }
+}
+
+/** Returns the hash tag of a host or, in the packed layout, alternately of the manifest and of a segment. */
+async function tagInUse(context: FaultContext, turn: number): Promise<string> {
+  if (context.layout === "plain") return pick(context, context.ledger.hostIds);
+  const pattern = `${context.prefix}:${turn % 2 === 0 ? "manifest" : "blob"}:*`;
+  const keys = await Promise.all(primariesOf(context).map((server) => admin(server, "KEYS", pattern)));
+  return /\{(.*?)\}/.exec(pick(context, (keys as string[][]).flat()))![1]!;
 }
 
 /** Moves a tenth of a primary's slots to another and back, as an operator does. */

@@ -84,6 +84,7 @@ export async function runRound(deployment: RedisDeployment, options: RoundOption
       logger: { warn: (_facts, message) => warn(message) },
       // Retention is unlimited, so that no report expires during a round.
       options: { prefix, copies: scenario.copies, retentionMs: Number.POSITIVE_INFINITY },
+      engine: { times: scenario.times ?? {} },
     });
     await store.open();
     return store;
@@ -99,7 +100,7 @@ async function underLoad<Store extends ReportedStore>(
   run: (context: FaultContext<Store>) => Promise<void>,
 ): Promise<RoundResult> {
   const { calmMs, layout = "packed", log, plant, scenario, seed } = options;
-  const { hoursBack = 2, mayEmpty = false } = scenarios[scenario];
+  const { hoursBack = 2, mayEmpty = false, prefix = `chaos-${seed}`, prepare } = scenarios[scenario];
   const begunMs = performance.now();
   const seeded = new SeededRandom(seed, scenario);
   const random = (): number => seeded.next();
@@ -107,11 +108,14 @@ async function underLoad<Store extends ReportedStore>(
   const alarms: string[] = [];
   const warnings: string[] = [];
   const faults: Record<string, number> = {};
-  const prefix = `chaos-${seed}`;
   const alarm = (text: string): void => {
     alarms.push(text);
     log(text);
   };
+  const note = (what: string, count = 1): void => {
+    faults[what] = (faults[what] ?? 0) + count;
+  };
+  await prepare?.({ deployment, ledger, random, note });
   const open = (): Promise<Store> => openStore(prefix, (text) => void warnings.push(text));
   await using store = await open();
   const startMs = Date.now() - hoursBack * hourMs;
@@ -130,9 +134,6 @@ async function underLoad<Store extends ReportedStore>(
   try {
     await workload.flows("the start");
     await delay(calmMs);
-    const note = (what: string, count = 1): void => {
-      faults[what] = (faults[what] ?? 0) + count;
-    };
     const context: FaultContext<Store> = {
       deployment,
       layout,
@@ -170,6 +171,8 @@ async function underLoad<Store extends ReportedStore>(
   const { damage } = await store.stats().catch(() => ({ damage: [] as string[] }));
   if (!mayEmpty) for (const text of damage) alarm(`the store says: ${text}`);
   const { counts } = workload;
+  // An open store would write again what it has in memory.
+  await store[Symbol.asyncDispose]();
   for (const server of deployment.servers) {
     // Replicas refuse the command, but their primary's flush empties them too.
     await admin(server, "FLUSHALL").catch(() => {});

@@ -21,6 +21,7 @@ const sources = [
   "packages/broker-parts/migration/src",
   "packages/redis-store/src",
   "packages/store/src",
+  "packages/support/store-engine/src",
   "tools/chaos/redis",
 ];
 
@@ -46,9 +47,13 @@ const faults: Readonly<Record<string, string>> = {
   "cluster-pause": "SIGSTOP of a primary",
   "cluster-slots": "slots in use are moved key by key",
   "cluster-reshard": "a tenth of the slots moves there and back",
+  "cluster-flush": "a failover loses a segment whose journal still exists",
   empty: "the only server is killed and starts empty",
   memory: "the server is full for a time",
   packing: "packing processes are killed at every step",
+  "paused-writer": "SIGSTOP of a second writer until its journal is adopted",
+  manifest: "the manifest is deleted",
+  upgrade: "processes that move the layout of 0.5.0 are killed",
   migration: "a broker that moves its LevelDB to Redis is killed",
 };
 

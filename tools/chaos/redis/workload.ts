@@ -183,7 +183,7 @@ export class Workload {
 }
 
 /** A report of three metrics that say the same in three ways. */
-function reportOf(hostId: string, timestampMs: number, value: number): Fragment {
+export function reportOf(hostId: string, timestampMs: number, value: number): Fragment {
   const sample = { labels: [], kind: Kind.gauge, flags: 0 };
   return fragmentFromSamples(hostId, timestampMs, [
     { ...sample, name: "number", value },
