@@ -164,7 +164,8 @@ export class RedisStore extends RedisEngineStore implements CompleteStore {
   }
 
   /**
-   * Connects to the servers, verifies that they are the kind of deployment that the options describe, and loads the hosts.
+   * Connects to the servers, verifies that they are the kind of deployment that the options describe, and loads the hosts. In a cluster
+   * it also succeeds while the shard with the journals is down. Writes then return `retry`, and reads fail, until that is back.
    *
    * @throws {StoreError} STORE_UNUSABLE, STORE_UNAVAILABLE, STORE_VERSION_UNKNOWN
    */
