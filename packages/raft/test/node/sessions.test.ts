@@ -188,6 +188,18 @@ describe("the expiry of sessions", () => {
     ).toEqual({ kind: "expired" });
   });
 
+  it("reads a snapshot with marked ids and results that were not kept", async () => {
+    const rows = '[["a\\u0000!\\u0000@1",1,"e30=","data"],["b\\u0000!\\u0000@1",1,"bnVsbA==","undefined"]]';
+    const text = `{"floor":1,"sessions":${rows}}\n["a","b"]`;
+    const machine = await restored(text);
+    const repeats = ["a", "b"].map((id) => entry(first(id, () => 1)));
+    expect(await machine.apply(repeats)).toEqual([
+      { kind: "unavailable" },
+      { kind: "applied", result: undefined, repeated: true },
+    ]);
+    expect(await snapshotOf(machine)).toBe(text);
+  });
+
   it("is not disturbed by an index of the future, or by clients without an index", async () => {
     const machine = withSessions(new ListMachine(), { maxSessions: 1 });
     await applyOne(machine, released("early", 1e9));
