@@ -80,7 +80,7 @@ export interface SeriesSelector {
   readonly isApproximate?: boolean | undefined;
   /** Lets `QueryShortcuts.targets` and `Inventory.metrics` consider only the series that `Inventory.latest` has. */
   readonly isForLatest?: boolean | undefined;
-  /** Lets {@link QueryShortcuts.targets} give undefined instead of more targets than this. */
+  /** Lets `QueryShortcuts.targets` give undefined instead of more targets than this. */
   readonly targetsMax?: number | undefined;
   /** Lets `series` omit the series whose samples the store has handed over to others. */
   readonly skipsEmpty?: boolean | undefined;
