@@ -1,6 +1,6 @@
 import { signedCrc32 } from "./crc32.ts";
-import { assertShardBucketMs } from "./parameters.ts";
 import { fmix32 } from "./murmur3.ts";
+import { assertShardBucketMs } from "./parameters.ts";
 
 /** The range of a JavaScript `Date`, in milliseconds before or after the epoch. */
 const MAX_TIME_MS = 8_640_000_000_000_000;

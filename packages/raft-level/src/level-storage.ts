@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import type { Identity, RaftError } from "@mon/raft";
-import type { HardState, LogPosition, SnapshotMeta } from "@mon/raft/storage";
 import { assertOptionNames } from "@mon/raft/internal";
+import type { HardState, LogPosition, SnapshotMeta } from "@mon/raft/storage";
 import { copyStorage, foundCluster } from "./backup.ts";
 import { Database } from "./database.ts";
 import { FileSnapshotStore } from "./file-snapshot-store.ts";
