@@ -56,7 +56,12 @@ describe("a ring", () => {
     check(
       fc.property(members({ maxLength: 6 }), fc.constantFrom(1, 7, 40, 150), masks, (list, vnodes, mask) => {
         const hash = namedPosition(mask);
-        const ring = createRing({ members: list, parameters: { vnodes, hash: hash.name }, hashes: [hash] });
+        const ring = createRing({
+          members: list,
+          parameters: { vnodes, hash: hash.name },
+          hashes: [hash],
+          allowCollidingIds: true,
+        });
         const oracle = new OracleRing(list, { ...ring.parameters, hash: "crc32-fmix32" });
         for (const point of oracle.points) point.position = (point.position & mask) >>> 0;
         const critical = criticalPositions(oracle);
