@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { type Fragment, fragmentFromSamples } from "@mon/store";
 import { allTime } from "@mon/store/internal";
-import { ChunkMaker, SnapshotReader } from "@mon/store-engine/internal";
-import { afterAll, beforeEach, expect, it } from "vitest";
+import { ChunkMaker, SnapshotReader, Merger } from "@mon/store-engine/internal";
+import { afterAll, beforeEach, expect, it, vi } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
 import { until } from "../../../tools/harness/until.ts";
 import type { RedisEngineStoreDeps } from "../src/engine/redis-engine-store.ts";
@@ -319,6 +319,27 @@ it.each([1, 2])(
     expect(await next.store.latest(["h"])).toMatchObject([{ samples: [{ name: "a", value: 3 }] }]);
   },
 );
+
+it("merges no later samples into those that an undone delete has yet to hide again (P5)", async () => {
+  const process = await start();
+  await writeAndFlush(process, 1);
+  await writeAndFlush(process, 2);
+  const goBack = await saveManifest();
+  await process.store.deleteSamples(everything);
+  await writeAndFlush(process, 3);
+  await writeAndFlush(process, 4);
+  const hide = Merger.prototype.delete;
+  using spy = vi.spyOn(Merger.prototype, "delete").mockImplementationOnce(async function (
+    this: Merger,
+    ...args
+  ) {
+    await this.pack(allTime.endMs);
+    return await hide.apply(this, args);
+  });
+  await goBack();
+  expect(await process.read()).toEqual({ values: [3, 4], isPartial: false });
+  expect(spy).toHaveBeenCalled();
+});
 
 it.each(["before", "after"])(
   "continues its journal without reopening when the link breaks %s a commit",

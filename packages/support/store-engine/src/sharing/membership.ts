@@ -13,6 +13,7 @@ export interface MemberState {
   readonly fulfilled: readonly string[];
   /** The replaced segments that it still reads. */
   readonly pinned: readonly string[];
+  /** Whether the others must not begin a merge. */
   readonly isMerging: boolean;
 }
 

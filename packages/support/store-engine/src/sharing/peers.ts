@@ -86,6 +86,7 @@ export class Peers {
     const { storage, storeId } = this.#deps;
     const former = this.#predecessor;
     this.#isBehindPredecessor = former !== undefined && (await hasGoneBack(storage, storeId, former));
+    this.#deps.session.isRestoring = this.#isBehindPredecessor;
     this.#noteMarks([...(await storage.formerStates()).values()].map((text) => JSON.parse(text)));
     for (const [name, mark] of former?.journals ?? []) this.follower.journals.get(name)?.noteMark(mark);
     await this.follower.catchUp();
@@ -101,6 +102,7 @@ export class Peers {
     if (former !== undefined)
       await succeed({ ...this.#deps, follower: this.follower }, former, this.#isBehindPredecessor);
     this.#predecessor = undefined;
+    session.isRestoring = false;
     former?.commits.clear();
     if (former !== undefined) this.#start("adopt", () => this.#adoptions.run());
   }
@@ -150,7 +152,7 @@ export class Peers {
       requests: [...this.#requests],
       fulfilled: this.#fulfilled,
       pinned: segments.stillRead,
-      isMerging: session.isMerging,
+      isMerging: session.isMerging || session.isRestoring,
     };
   }
 

@@ -41,6 +41,8 @@ export class Session {
   /** Why the contents no longer agree with the store. They must not be read then. */
   failure: StoreError | undefined;
   isMerging = false;
+  /** While this is set, no process begins a merge. It could join samples that an undone delete must hide with later ones. */
+  isRestoring = false;
   readonly #deps: SessionDeps;
   readonly #joined = Promise.withResolvers<void>();
 
@@ -110,6 +112,7 @@ export class Session {
 
   /** Runs a merge, unless another process runs one. That only saves work: a merge whose inputs have changed is dropped. */
   async merging<T>(task: () => Promise<T>): Promise<T | undefined> {
+    if (this.isRestoring) return undefined;
     this.isMerging = true;
     try {
       const { others } = await this.membership.beat();

@@ -83,18 +83,41 @@ export async function succeed(deps: SuccessionDeps, former: Predecessor, isBehin
   for (const past of isBehind ? [...deps.history.deletes] : [])
     await deps.deleter.repeat({
       ...past,
-      findCovered: async () => coveredBy(past, [...(await replaced()).values()]),
+      findCovered: async () => {
+        const sourcesOf = sourcesIn(past, [...(await replaced()).values()]);
+        await record(deps, [lossOfMixed(deps, past, sourcesOf)]);
+        return (name) => sourcesOf(name).has("earlier");
+      },
     });
 }
 
-/** Returns a test for the segments that a delete covers, or that were made from what it covers. */
-function coveredBy({ covers }: PastDelete, replaced: readonly Replaced[]): (name: string) => boolean {
-  const isCovered = (name: string): boolean => {
-    if (covers(name)) return true;
+/** Returns whether a segment was made from samples that came before a delete, after it, or both. */
+type SourcesOf = (name: string) => ReadonlySet<"earlier" | "later">;
+
+function sourcesIn({ covers }: PastDelete, replaced: readonly Replaced[]): SourcesOf {
+  const sourcesOf: SourcesOf = (name) => {
+    if (covers(name)) return new Set(["earlier"]);
     const { journal, segments = [] } = replaced.find(({ outputs }) => outputs.includes(name)) ?? {};
-    return journal === undefined ? segments.some(({ info }) => isCovered(info.name)) : covers(journal.name);
+    if (journal !== undefined) return new Set([covers(journal.name) ? "earlier" : "later"]);
+    return new Set(
+      segments.length === 0 ? ["later"] : segments.flatMap(({ info }) => [...sourcesOf(info.name)]),
+    );
   };
-  return isCovered;
+  return sourcesOf;
+}
+
+/** A process that never saw the delete may have merged both kinds before the others noticed. The repeat then hides later samples too. */
+function lossOfMixed({ segments, now }: SuccessionDeps, past: PastDelete, sourcesOf: SourcesOf): Loss {
+  const mixed = noInstants();
+  for (const { info } of segments.all) {
+    const { startMs, endMs } = rangeOfSegment(info);
+    if (sourcesOf(info.name).size > 1) widen(mixed, { minMs: startMs, maxMs: Math.min(endMs, maxInstantMs) });
+  }
+  return sharedLoss(
+    `the delete of ${new Date(past.deletedMs).toISOString()} was repeated after a failover, and may have removed later samples`,
+    mixed,
+    now(),
+  );
 }
 
 async function relist(
