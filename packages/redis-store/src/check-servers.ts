@@ -1,6 +1,6 @@
 import { KeySpace } from "./keys/key-space.ts";
 import type { ServersOptions } from "./options.ts";
-import { addedCommands } from "./packed/connection.ts";
+import { addedCommands } from "./servers/permission-check.ts";
 import { assertAllowed, assertRequiredCommands } from "./servers/required-commands.ts";
 import type { RedisLayout } from "./servers/store-marks.ts";
 import { WriteGuard, type WritePolicy } from "./servers/write-guard.ts";
@@ -23,9 +23,9 @@ export function checkServers(
     await guard.look();
     const probed = { servers, keys: new KeySpace(prefix), layout, copies: guard.copies };
     for (const primary of servers.primaries()) {
-      await assertRequiredCommands(probed, primary, AbortSignal.timeout(probeMsMax));
       if (layout === "packed")
         await assertAllowed(servers, primary, addedCommands(`${probed.keys.probe(primary.tag)}:none`));
+      await assertRequiredCommands(probed, primary, AbortSignal.timeout(probeMsMax));
     }
     return guard.refusals;
   });

@@ -84,6 +84,20 @@ it.each(layouts)(
   },
 );
 
+it("the packed layout names the commands that a replica lacks, and is unavailable while its primary does", async () => {
+  await using deployment = await startDeployment("sentinel", { directives: { appendonly: "yes" } });
+  const [primary, replica] = [deployment.servers[0]!, deployment.servers[1]!];
+  await admin(replica, "ACL", "SETUSER", "default", "-rpushx", "-getrange");
+  const store = storeOf(deployment, "packed");
+  await store.open();
+  const warnings = async () => String((await store.stats()).redundancyWarnings);
+  await expect
+    .poll(warnings, waiting)
+    .toMatch(new RegExp(`:${replica.port} refuses .* to run GETRANGE, RPUSHX`));
+  await admin(primary, "ACL", "SETUSER", "default", "-rpushx");
+  await expect.poll(async () => (await store.stats()).unavailable, waiting).toMatch(/to run RPUSHX/);
+});
+
 it("both layouts work on a cluster whose nodes announce no endpoints", async () => {
   const directives = { "cluster-preferred-endpoint-type": "unknown-endpoint" };
   await using deployment = await startDeployment("cluster", { directives, downAfterMs: 5_000 });

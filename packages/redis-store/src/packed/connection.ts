@@ -8,10 +8,11 @@ import { needsMigration } from "../migration/preconditions.ts";
 import { resolveServersOptions, type ServersOptions } from "../options.ts";
 import * as queueScripts from "../queue/queue-scripts.ts";
 import { ReportQueue, type ReportQueueOptions } from "../queue/report-queue.ts";
+import { addedCommands } from "../servers/permission-check.ts";
 import { openServers } from "../servers/redis-servers.ts";
 import { assertAllowed } from "../servers/required-commands.ts";
 import type { Script } from "../servers/script.ts";
-import { type Command, commandsOf } from "../servers/server-commands.ts";
+import { commandsOf } from "../servers/server-commands.ts";
 import { ServerWatch, type ServerWatchDeps } from "../servers/server-watch.ts";
 import type { Servers } from "../servers/servers.ts";
 import { isPrimaryAt } from "../servers/topology-source.ts";
@@ -46,16 +47,6 @@ export interface Connection {
   readonly watch: ServerWatch;
   readonly queue: ReportQueue;
   readonly migration: Migration;
-}
-
-/** The commands that the manual's user for release 0.5.0 lacks. They do nothing to a missing key. */
-export function addedCommands(key: string): Command[] {
-  return [
-    ["GETRANGE", key, 0, 0],
-    ["LSET", key, 0, ""],
-    ["RPUSHX", key, ""],
-    ["ZRANGEBYLEX", key, "-", "+"],
-  ];
 }
 
 /**

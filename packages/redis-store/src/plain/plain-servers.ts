@@ -135,7 +135,12 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
   /** Never rejects: a primary that does not respond keeps the facts that it had. */
   async refreshFacts(): Promise<void> {
     this.#inspected = this.#primaryNames();
-    const deps = { now: this.#now, shards: this.#shards, probeKey: this.#keys?.shared.probe("") };
+    const deps = {
+      now: this.#now,
+      shards: this.#shards,
+      layout: "plain",
+      probeKey: this.#keys?.shared.probe(""),
+    } as const;
     const facts = await Promise.all(
       this.primaries().map(({ address, name }) =>
         readPrimaryFacts(address, this.#options, deps).catch(() =>

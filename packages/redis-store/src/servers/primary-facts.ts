@@ -4,15 +4,13 @@ import { ask, type Connection } from "./administration.ts";
 import type { ServerFacts } from "./facts.ts";
 import { factsOf } from "./inspection.ts";
 import { nameOf } from "./server-links.ts";
-import { inspectSuccessor } from "./successors.ts";
+import { inspectSuccessor, type ProbedKeys } from "./successors.ts";
 import type { Shard } from "./topology.ts";
 
-export interface FactsDeps {
+export interface FactsDeps extends ProbedKeys {
   readonly now: () => number;
   /** The current topology. */
   readonly shards: readonly Shard[];
-  /** A key of the store, on which the permissions of replicas are checked. */
-  readonly probeKey: string | undefined;
 }
 
 /**
@@ -23,15 +21,13 @@ export interface FactsDeps {
 export async function readPrimaryFacts(
   address: ServerAddress,
   options: ResolvedServersOptions & Connection,
-  { now, shards, probeKey }: FactsDeps,
+  { now, shards, ...keys }: FactsDeps,
 ): Promise<ServerFacts> {
   const { endpoint } = options;
   const own = await ask(address, "server", options, (redis) => factsOf(redis, address, now));
   if (endpoint.deployment === "standalone" || options.signal?.aborted) return own;
   const { replicas = [] } = shards.find(({ primary }) => nameOf(primary) === own.name) ?? {};
-  const successors = await Promise.all(
-    replicas.map((replica) => inspectSuccessor(replica, options, probeKey)),
-  );
+  const successors = await Promise.all(replicas.map((replica) => inspectSuccessor(replica, options, keys)));
   const facts = { ...own, successors };
   if (endpoint.deployment !== "sentinel" || options.signal?.aborted) return facts;
   const checks = endpoint.sentinels.map((sentinel) =>

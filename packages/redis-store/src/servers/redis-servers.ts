@@ -200,7 +200,12 @@ class RedisServers implements Servers {
   }
 
   async refreshFacts(): Promise<readonly ServerFacts[]> {
-    const deps = { now: this.#now, shards: this.#shards, probeKey: this.#probeKey };
+    const deps = {
+      now: this.#now,
+      shards: this.#shards,
+      layout: "packed",
+      probeKey: this.#probeKey,
+    } as const;
     const looked = await Promise.allSettled(
       this.#primaries.map(({ address }) => readPrimaryFacts(address, this.#options, deps)),
     );

@@ -1,4 +1,5 @@
 import { type Copies, copiesOn } from "./copies.ts";
+import { permissionCheck } from "./permission-check.ts";
 import { Script } from "./script.ts";
 import type { Command, PrimarySlots, ServerCommands } from "./server-commands.ts";
 import { ServerError } from "./server-error.ts";
@@ -24,12 +25,6 @@ interface Requirement {
 const basicScript = "redis.call('TIME') return redis.call('EXISTS', KEYS[1])";
 /** Like the scripts of the packed layout, it has a key in a variable, which some proxies refuse. */
 const packedScript = new Script("local key = KEYS[1] return struct.pack('B', redis.call('EXISTS', key))");
-/** Fails if the ACL forbids one of the commands that store a report. Servers before Redis 7 cannot tell without running it. */
-const aclScript = `for _, name in ipairs({'HSET', 'SADD', 'ZADD'}) do
-  if redis.acl_check_cmd and not redis.acl_check_cmd(name, KEYS[1], '0', '0') then
-    return redis.error_reply('NOPERM this user has no permissions to run ' .. name)
-  end
-end`;
 
 /** How servers and proxies say that a command is blocked. Other errors may be temporary. */
 const blocked =
@@ -121,8 +116,8 @@ function requirementsOf(
     },
     {
       name: "writes",
-      commands: [["EVAL", aclScript, 1, key]],
-      remedy: "allow this command on the keys of the store",
+      commands: [["EVAL", permissionCheck(layout, "KEYS[1]"), 1, key]],
+      remedy: "allow that on the keys of the store, on every server",
     },
   ];
   const remedy = "the packed layout requires them, so allow them or set store.redis.layout to plain";

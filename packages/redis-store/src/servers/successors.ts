@@ -3,29 +3,27 @@ import type { ServerAddress } from "../wire/link.ts";
 import { ask, type Connection } from "./administration.ts";
 import type { Successor } from "./facts.ts";
 import { infoFrom, settingOf } from "./inspection.ts";
+import { permissionCheck } from "./permission-check.ts";
 import { isBlockedReply } from "./required-commands.ts";
 import type { ServerError } from "./server-error.ts";
 import { nameOf } from "./server-links.ts";
+import type { RedisLayout } from "./store-marks.ts";
 
-/** Fails if the user may not write a key. The key is an argument, because a replica of a cluster would redirect a declared one. */
-const writeCheck = `for _, name in ipairs({'HSET', 'SADD', 'ZADD'}) do
-  if redis.acl_check_cmd and not redis.acl_check_cmd(name, ARGV[1], '0', '0') then
-    return redis.error_reply('NOPERM this user may not run ' .. name .. ' on the keys of the store')
-  end
-end`;
+/** The store whose permissions are checked. */
+export interface ProbedKeys {
+  readonly layout: RedisLayout;
+  /** A key of the store; without it, the user's permissions are not checked. */
+  readonly probeKey: string | undefined;
+}
 
-/**
- * Logs in to a replica, and finds out whether it can be promoted, and would then accept the store's writes. Never rejects.
- *
- * @param key - a key of the store; without it, the user's permissions are not checked
- */
+/** Logs in to a replica, and finds out whether it can be promoted, and would then accept the store's writes. Never rejects. */
 export function inspectSuccessor(
   address: ServerAddress,
   connection: Connection,
-  key: string | undefined,
+  keys: ProbedKeys,
 ): Promise<Successor> {
   const name = nameOf(address);
-  return ask(address, "server", connection, (redis) => inspect(redis, name, key)).catch(
+  return ask(address, "server", connection, (redis) => inspect(redis, name, keys)).catch(
     (error: ServerError) => ({
       name,
       refusal: error.message.replace(`redis at ${name}: `, ""),
@@ -34,15 +32,17 @@ export function inspectSuccessor(
   );
 }
 
-async function inspect(redis: Redis, name: string, key: string | undefined): Promise<Successor> {
+async function inspect(redis: Redis, name: string, { layout, probeKey }: ProbedKeys): Promise<Successor> {
   const info = infoFrom(await redis.info());
   const isInCluster = info.get("cluster_enabled") === "1";
   const neverPromotedBy = isInCluster
     ? (await settingOf(redis, "cluster-replica-no-failover")) === "yes" && "cluster-replica-no-failover yes"
     : (info.get("slave_priority") ?? info.get("replica_priority")) === "0" && "replica-priority 0";
   if (neverPromotedBy !== false) return { name, neverPromotedBy };
+  // The key is an argument, because a replica of a cluster would redirect a declared one.
+  const script = probeKey === undefined ? "return" : permissionCheck(layout, "ARGV[1]");
   // Other errors, such as that of a replica that is loading its data, end by themselves.
-  const refusal = await redis.eval(key === undefined ? "return" : writeCheck, 0, key ?? "").then(
+  const refusal = await redis.eval(script, 0, probeKey ?? "").then(
     () => undefined,
     ({ message }: Error) => (/^NOPERM/.test(message) || isBlockedReply(message) ? message : undefined),
   );

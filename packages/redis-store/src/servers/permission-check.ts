@@ -1,0 +1,32 @@
+import type { Command } from "./server-commands.ts";
+import type { RedisLayout } from "./store-marks.ts";
+
+/** The commands of the packed layout that the manual's user for release 0.5.0 lacks. They do nothing to a missing key. */
+export function addedCommands(key: string): Command[] {
+  return [
+    ["GETRANGE", key, 0, 0],
+    ["LSET", key, 0, ""],
+    ["RPUSHX", key, ""],
+    ["ZRANGEBYLEX", key, "-", "+"],
+  ];
+}
+
+/**
+ * Returns a script that fails if the ACL forbids commands without which a layout cannot store a report, and names them. Servers before
+ * Redis 7 cannot tell without running them.
+ *
+ * @param key - the Lua expression for a key of the store
+ */
+export function permissionCheck(layout: RedisLayout, key: string): string {
+  const writes = ["HSET", "SADD", "ZADD"].map((name): Command => [name, "", 0, 0]);
+  const calls = [...writes, ...(layout === "packed" ? addedCommands("") : [])].map(
+    ([name, , ...args]) => `{'${name}', ${key}, ${args.map((arg) => `'${arg}'`).join(", ")}}`,
+  );
+  return `local denied = {}
+for _, call in ipairs({${calls.join(", ")}}) do
+  if redis.acl_check_cmd and not redis.acl_check_cmd(unpack(call)) then denied[#denied + 1] = call[1] end
+end
+if #denied > 0 then
+  return redis.error_reply('NOPERM this user has no permissions to run ' .. table.concat(denied, ', '))
+end`;
+}
