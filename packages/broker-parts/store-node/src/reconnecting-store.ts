@@ -59,7 +59,7 @@ export class ReconnectingStore<S extends CompleteStore> extends ForwardingStore 
   readonly #closed = new AbortController();
   #store: S | undefined;
   #limits: StoreLimits = {};
-  #unavailableReason = "it is not open yet";
+  #unavailableReason = "the store is not open yet";
   #firstAttempt: Promise<boolean> | undefined;
   #opening: Promise<void> = Promise.resolve();
 

@@ -164,8 +164,9 @@ function intakeStatus({ intake, budget, telemetry }: AdminDeps) {
 async function storeStatus({ stored, collisions }: AdminDeps) {
   const { store, location, copies, retentionMs } = stored;
   const stats = await (stored.stats?.() ?? store.stats());
-  // The status must be available even if the store is not.
-  const own = stats.unavailable === undefined ? await store.hosts(unlistedHostsRequest).catch(() => []) : [];
+  // The status must be available even if the store is not, or its hosts are still being migrated.
+  const canListHosts = stats.unavailable === undefined && stats.migration === undefined;
+  const own = canListHosts ? await store.hosts(unlistedHostsRequest).catch(() => []) : [];
   return {
     kind: store.kind,
     durability: durabilityMessage(store.durability),
