@@ -1,16 +1,21 @@
+import { execFile } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
 import { allTime } from "@mon/store/internal";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import type { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { until } from "../../../tools/harness/until.ts";
 import { manifestTag } from "../src/engine/engine-keys.ts";
-import type { RedisStore } from "../src/index.ts";
+import { PlainRedisStore, type RedisStore } from "../src/index.ts";
 import { KeySpace, queuePartitions } from "../src/keys/key-space.ts";
 import * as queueScripts from "../src/queue/queue-scripts.ts";
 import { ReportQueue } from "../src/queue/report-queue.ts";
+import { slotOf } from "../src/servers/slot.ts";
+import { whenAvailable } from "./support/engine-process.ts";
 import { openStore, report, store, valuesOf } from "./support/segment-store.ts";
-import { admin, open, optionsOf, textOf } from "./support/servers.ts";
-import { migrationOf } from "./support/slot-migration.ts";
+import { admin, batch, open, optionsOf, send, textOf } from "./support/servers.ts";
+import { type Migration, migrationOf } from "./support/slot-migration.ts";
 
 const nowMs = Date.now();
 let deployment: RedisDeployment;
@@ -162,3 +167,154 @@ test("queued reports that are put off while their partition's slot moves come ou
   expect(hosts).toHaveLength(2);
   expect(hosts).toContain(taken.fragments[0]!.hostId);
 });
+
+/** Starts a cluster for a test that replaces a primary. */
+async function startOwnCluster(): Promise<RedisDeployment> {
+  const own = await startDeployment("cluster");
+  onTestFinished(() => own.stop());
+  return own;
+}
+
+/** Moves the keys that match, and waits until the replicas of both primaries know that. */
+async function moveSome(migration: Migration, keys: RegExp): Promise<void> {
+  await migration.begin();
+  const moved = (await migration.left()).filter((key) => keys.test(key));
+  expect(moved).not.toEqual([]);
+  for (const key of moved) await migration.move(key);
+  for (const primary of [migration.source, migration.target]) {
+    const offsets = async (): Promise<number[]> => {
+      const info = textOf(await admin(primary, "INFO", "replication"));
+      return [/,offset=(\d+)/, /master_repl_offset:(\d+)/].map((field) => Number(field.exec(info)?.[1]));
+    };
+    const [, written] = await offsets();
+    await until("the replica", async () => (await offsets())[0]! >= written!);
+  }
+}
+
+async function replicaOf({ servers }: RedisDeployment, primary: RedisServer): Promise<RedisServer> {
+  const port = /port=(\d+)/.exec(textOf(await admin(primary, "INFO", "replication")))![1];
+  return servers.find((server) => server.port === Number(port))!;
+}
+
+/** Runs the manual's remedy. It is repeated, because it refuses to run until the failed primary is back as a replica. */
+async function fixCluster({ port }: RedisServer): Promise<void> {
+  const run = (action: string): Promise<boolean> =>
+    promisify(execFile)("redis-cli", ["--cluster", action, `127.0.0.1:${port}`, "--cluster-yes"]).then(
+      () => true,
+      () => false,
+    );
+  await until("the repair", async () => (await run("fix")) && (await run("check")), 30_000);
+}
+
+function interruptionOf(tag: string): RegExp {
+  return new RegExp(`slot ${slotOf(tag)} was interrupted.*redis-cli --cluster fix`);
+}
+
+test("when the source of the manifest's half-moved slot dies, the slot is refused until it is repaired, and nothing is lost (P3, P5)", async () => {
+  const own = await startOwnCluster();
+  const first = await openStore({ servers: optionsOf(own) });
+  await store(first, report("h", nowMs, { a: 0 }));
+  await first.pack(allTime.endMs);
+  await store(first, report("h", nowMs + 1, { a: 1 }));
+  const migration = migrationOf(own, first.servers!, manifestTag);
+  const successor = await replicaOf(own, migration.source);
+  await moveSome(migration, /:journal:|:manifest:/);
+  const keysOn = async (server: RedisServer): Promise<string[]> =>
+    ((await admin(server, "KEYS", `*{${manifestTag}}*`)) as Uint8Array[]).map(textOf).sort();
+  const left = await keysOn(successor);
+  await migration.source.kill();
+
+  const cause = interruptionOf(manifestTag);
+  const next = report("h", nowMs + 2, { a: 2 });
+  const isRefused = async (one: RedisStore): Promise<boolean> => {
+    const [result] = await one.write([next]);
+    expect(result).toMatchObject({ status: "retry" });
+    return result!.status === "retry" && cause.test(result!.reason);
+  };
+  await until("the refusal", () => isRefused(first));
+  const second = await whenAvailable(() => openStore({ servers: optionsOf(own) }));
+  for (const one of [first, second]) {
+    await until("the refusal", () => isRefused(one));
+    expect(await one.stats()).toMatchObject({ unavailable: expect.stringMatching(cause), damage: [] });
+    expect(await valuesOf(one).then(({ missing }) => String(missing), String)).toMatch(cause);
+  }
+  expect(await keysOn(successor)).toEqual(left);
+
+  await migration.source.start();
+  await fixCluster(successor);
+  for (const one of [first, second]) {
+    await until("a write", async () => (await one.write([next]))[0]!.status === "stored");
+    expect(await whenAvailable(() => valuesOf(one))).toEqual({ "h a": [0, 1, 2] });
+    await one.checkForLosses();
+    expect(await one.lossRecords()).toEqual([]);
+  }
+}, 120_000);
+
+test("after a planned failover of the source, both layouts refuse a half-moved slot with a mark, and record no loss (P3, R27)", async () => {
+  const own = await startOwnCluster();
+  const servers = await open(own);
+  const { tag } = servers.primaries()[0]!;
+  const packed = await openStore({ servers: optionsOf(own) });
+  const plain = new PlainRedisStore({ servers: optionsOf(own), now: Date.now, options: { prefix: "plain" } });
+  onTestFinished(() => plain.close());
+  await plain.open();
+  // The host's keys are in the slot of the first primary's marks.
+  for (const one of [packed, plain]) await store(one, report(tag, nowMs, { a: 0 }));
+  await send(servers, tag, [`SET counter:{${tag}} 1`]);
+  const migration = migrationOf(own, servers, tag);
+  const successor = await replicaOf(own, migration.source);
+  await moveSome(migration, /./);
+  await admin(successor, "CLUSTER", "FAILOVER");
+  await until("the failover", async () =>
+    textOf(await admin(migration.source, "INFO", "replication")).includes("role:slave"),
+  );
+
+  // These commands follow MOVED to the new owner.
+  const cause = expect.stringMatching(interruptionOf(tag));
+  const next = report(tag, nowMs + 1, { a: 1 });
+  expect((await send(servers, tag, [`INCR counter:{${tag}}`])).error).toMatchObject({ message: cause });
+  expect(await plain.write([next])).toMatchObject([{ status: "retry", reason: cause }]);
+  expect(await servers.read([{ ...batch(tag, "INFO server"), isKeyless: true }])).toMatchObject([
+    { ageMs: 0 },
+  ]);
+  for (const one of [packed, plain]) {
+    await expect(one.checkForLosses()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+    await until("the warning", async () => interruptionOf(tag).test(String((await one.stats()).warnings)));
+  }
+  await until("a write to another slot", async () => (await packed.write([next]))[0]!.status === "stored");
+  expect(await admin(successor, "CLUSTER", "COUNTKEYSINSLOT", String(slotOf(tag)))).toBe(0);
+
+  await fixCluster(successor);
+  await until("a write", async () => (await plain.write([next]))[0]!.status === "stored");
+  for (const one of [packed, plain]) {
+    await whenAvailable(() => one.checkForLosses());
+    expect(await one.lossRecords()).toEqual([]);
+    expect(await valuesOf(one)).toEqual({ [`${tag} a`]: [0, 1] });
+  }
+}, 120_000);
+
+test("when the target of the manifest's half-moved slot dies, the keys that have moved are not created again (P3)", async () => {
+  const own = await startOwnCluster();
+  const first = await openStore({ servers: optionsOf(own) });
+  await store(first, report("h", nowMs, { a: 0 }));
+  const migration = migrationOf(own, first.servers!, manifestTag);
+  const successor = await replicaOf(own, migration.target);
+  await moveSome(migration, /:journal:|:manifest:/);
+  const left = await migration.left();
+  await migration.target.kill();
+  const next = report("h", nowMs + 1, { a: 1 });
+  await until("the refusal", async () => {
+    const [result] = await first.write([next]);
+    expect(result).toMatchObject({ status: "retry" });
+    return result!.status === "retry" && interruptionOf(manifestTag).test(result!.reason);
+  });
+  expect(await migration.left()).toEqual(left);
+
+  await migration.target.start();
+  await Promise.all([
+    fixCluster(successor),
+    until("a write", async () => (await first.write([next]))[0]!.status === "stored"),
+  ]);
+  expect(await whenAvailable(() => valuesOf(first))).toEqual({ "h a": [0, 1] });
+  expect(await first.lossRecords()).toEqual([]);
+}, 120_000);

@@ -1,6 +1,14 @@
 import { expect, onTestFinished, test } from "vitest";
 import { slotOf, tagOf } from "../src/servers/slot.ts";
-import { hostsFromSlots, shardsFromNodes, singleShard, type Topology } from "../src/servers/topology.ts";
+import { strandedIn } from "../src/servers/stranded-slots.ts";
+import {
+  type ClusterNode,
+  hostsFromSlots,
+  nodesFrom,
+  shardsFromNodes,
+  singleShard,
+  type Topology,
+} from "../src/servers/topology.ts";
 import { TopologyKeeper } from "../src/servers/topology-keeper.ts";
 
 test("CLUSTER NODES gives primaries by slots, with replicas that can be reached", () => {
@@ -48,6 +56,41 @@ test("a node that has no name is called by its address, one that tells no host b
   );
   const shards = shardsFromNodes(nodes.join("\n"), "asked", hostsFromSlots(slots, "asked"));
   expect(shards.map(({ primary }) => primary.host)).toEqual(["10.0.0.1", "asked", "name"]);
+});
+
+test("a primary without slots is called by its announced name if the others are", () => {
+  const text =
+    "a 127.0.0.1:1@9,one master - 0 0 1 connected 0-9\nb 127.0.0.2:2@9,two master - 0 0 0 connected";
+  const hostsOf = (host: string) =>
+    nodesFrom(text, "asked", new Map([["a", host]])).map(({ address }) => address?.host);
+  expect(hostsOf("one")).toEqual(["one", "two"]);
+  expect(hostsOf("127.0.0.1")).toEqual(["127.0.0.1", "127.0.0.2"]);
+});
+
+function primaryWith(id: string, epoch: number, slots: string): ClusterNode {
+  return nodesFrom(`${id} 127.0.0.1:1@9 myself,master - 0 0 ${epoch} connected ${slots}`, "", new Map())[0]!;
+}
+
+test("a slot is stranded while only one primary knows of its move", () => {
+  const [source, target] = [primaryWith("a", 1, "0-9 [7->-b]"), primaryWith("b", 0, "[7-<-a]")];
+  const promoted = primaryWith("c", 2, "0-9");
+  const stranded = (...answers: ClusterNode[]) => [
+    ...strandedIn({ answers, silent: new Set() }, new Map()).keys(),
+  ];
+  expect(stranded(source, target)).toEqual([]);
+  expect(stranded(source, primaryWith("b", 2, "7"))).toEqual([]);
+  expect(stranded(promoted, target)).toEqual([7]);
+  expect(stranded(source, promoted, target)).toEqual([7]);
+  expect(stranded(source, primaryWith("d", 2, "10-19"))).toEqual([7]);
+});
+
+test("a primary that cannot be asked strands no slot, and frees none", () => {
+  const survey = { answers: [primaryWith("c", 2, "0-9")], silent: new Set(["b"]) };
+  const before = new Map([[7, primaryWith("b", 0, "[7-<-a]")]]);
+  expect(strandedIn(survey, new Map()).size).toBe(0);
+  expect(strandedIn(survey, before)).toEqual(before);
+  expect(strandedIn(undefined, before)).toEqual(before);
+  expect(strandedIn({ ...survey, silent: new Set() }, before).size).toBe(0);
 });
 
 test("the CRC is XMODEM's, and each slot has a tag", () => {

@@ -51,6 +51,7 @@ import { assessServers } from "../servers/redundancy.ts";
 import { commandsOf } from "../servers/server-commands.ts";
 import type { ServerHealth } from "../servers/server-health.ts";
 import type { Servers } from "../servers/servers.ts";
+import { slotOf } from "../servers/slot.ts";
 import { type ResolvedStoreOptions, resolveStoreOptions } from "../store-options.ts";
 import { clocksDiffer, olderThanRetention } from "../write-results.ts";
 import type { Lifetimes } from "./key-expiry.ts";
@@ -509,14 +510,17 @@ export class RedisStore extends RedisEngineStore implements CompleteStore {
     const { servers, watch, migration } = this.#usable();
     const [own, ofServers, health] = await Promise.all([super.stats(), watch.stats(), watch.health()]);
     const { warnings, redundancyWarnings } = assessServers(servers, health, this.#options.copies);
-    const ofManifest = health.find(({ name }) => name === this.#services.manifestPrimary)?.problem;
+    const { strandedSlots } = servers;
+    const ofManifest =
+      strandedSlots.get(slotOf(manifestTag)) ??
+      health.find(({ name }) => name === this.#services.manifestPrimary)?.problem;
     const unavailable = watch.guard.refusal?.reason ?? ofServers.unavailable ?? ofManifest ?? own.unavailable;
     const { notice } = migration;
     return {
       ...own,
       bytes: ofServers.bytes,
       damage: [...ofServers.damage, ...own.damage, ...migration.losses.map(({ reason }) => reason)],
-      warnings: [...warnings, ...(own.warnings ?? [])],
+      warnings: [...strandedSlots.values(), ...warnings, ...(own.warnings ?? [])],
       ...(notice !== undefined && { migration: notice }),
       redundancyWarnings,
       ...(unavailable === undefined

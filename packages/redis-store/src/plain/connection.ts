@@ -4,11 +4,12 @@ import type { ResolvedServersOptions } from "../options.ts";
 import { demotedReason, infoFrom, isReplica, replicaProblem } from "../servers/inspection.ts";
 import { faultOf } from "../servers/reply-faults.ts";
 import { waitRemedy } from "../servers/required-commands.ts";
-import type { Command, PrimarySlots } from "../servers/server-commands.ts";
+import { areKeyless, type Command, type PrimarySlots } from "../servers/server-commands.ts";
 import { ServerError, type ServerFault } from "../servers/server-error.ts";
 import { nameOf } from "../servers/server-links.ts";
 import { type ServerUse, slotCount } from "../servers/servers.ts";
 import { slotOf, tagOf } from "../servers/slot.ts";
+import type { StrandedSlots } from "../servers/stranded-slots.ts";
 import type { ServerAddress } from "../wire/link.ts";
 import { reasonOf } from "../wire/reason.ts";
 import { ReplyError } from "../wire/reply.ts";
@@ -25,6 +26,8 @@ import { closeOnSilence } from "./silence-timeout.ts";
 /** A primary, and the statistics of the connection to it. */
 interface Node {
   readonly primary: PrimarySlots;
+  /** In a cluster, it resolves once the stranded slots have been checked after this server became a primary. */
+  readonly checked: Promise<void> | undefined;
   readonly use: {
     -readonly [Name in "failure" | "inFlightBytes" | "opened" | "broken" | "refused"]: ServerUse[Name];
   };
@@ -37,6 +40,7 @@ interface Node {
 export class Connection {
   readonly #options: ResolvedServersOptions;
   readonly #purpose: ServerUse["purpose"];
+  readonly #stranded: StrandedSlots;
   readonly #onChanged: () => void;
   readonly #client: Redis | Cluster;
   readonly #pipelines: PipelineRunner;
@@ -49,7 +53,13 @@ export class Connection {
   #lastError: string | undefined;
 
   /** @param onChanged - called when a socket has opened or closed, or a primary has changed */
-  constructor(options: ResolvedServersOptions, purpose: ServerUse["purpose"], onChanged: () => void) {
+  constructor(
+    options: ResolvedServersOptions,
+    purpose: ServerUse["purpose"],
+    stranded: StrandedSlots,
+    onChanged: () => void,
+  ) {
+    this.#stranded = stranded;
     this.#options = options;
     this.#purpose = purpose;
     this.#onChanged = onChanged;
@@ -120,12 +130,14 @@ export class Connection {
   /**
    * Runs commands in one pipeline on the owner of a hash tag. The commands must be idempotent, and have one key at most.
    *
+   * @param tags - the tags of all keys, if these are in several slots of that primary
    * @throws {ServerError} when any of them fails, or too few replicas confirm them; some may have been executed
    */
   async run(
     tag: string,
     commands: readonly Command[],
     options: PipelineOptions = {},
+    tags: readonly string[] = [tag],
   ): Promise<PipelineResult> {
     const node = this.#nodeOf(tag);
     if (node === undefined) throw unavailable("unserved", `no redis server serves slot ${slotOf(tag)}`);
@@ -144,10 +156,12 @@ export class Connection {
           );
     }
     use.inFlightBytes += bytes;
+    const admit = (owner: ServerAddress): Promise<void> => this.#admit(owner, tags);
     try {
-      return await this.#pipelines.run(redis, primary.name, commands, options);
+      if (node.checked !== undefined && !areKeyless(commands)) await admit(primary.address);
+      return await this.#pipelines.run(redis, primary.name, commands, { ...options, admit });
     } catch (error) {
-      throw this.#failed(node, error);
+      throw error instanceof ServerError ? error : this.#failed(node, error);
     } finally {
       use.inFlightBytes -= bytes;
     }
@@ -167,12 +181,24 @@ export class Connection {
     const byNode = Map.groupBy(commands.keys(), (i) => this.#nodeOf(tags[i]!));
     const runs = Array.from(byNode.values(), async (places) => {
       const own = places.map((i) => commands[i]!);
-      const result = await this.run(tags[places[0]!]!, own, options);
+      const ownTags = places.map((i) => tags[i]!);
+      const result = await this.run(ownTags[0]!, own, options, ownTags);
       for (const [nth, i] of places.entries()) replies[i] = result.replies[nth];
       return result.copies;
     });
     await Promise.allSettled(runs);
     return { replies, copies: Math.min(...(await Promise.all(runs))) };
+  }
+
+  /** Waits until a primary of a cluster may be used. @throws {ServerError} if the slot of one of the tags is stranded */
+  async #admit(owner: ServerAddress, tags: readonly string[]): Promise<void> {
+    const name = nameOf(owner);
+    await (this.#nodes.find(({ primary }) => primary.name === name)?.checked ?? this.#stranded.check(owner));
+    if (this.#stranded.isEmpty) return;
+    for (const tag of tags) {
+      const refusal = this.#stranded.refusalOf(slotOf(tag));
+      if (refusal !== undefined) throw refusal.inDoubt();
+    }
   }
 
   #failed({ primary, use }: Node, error: unknown): ServerError {
@@ -259,6 +285,8 @@ export class Connection {
     const known = this.#nodes.find(({ primary }) => primary.name === name);
     return {
       primary: { address, name, slots, tag: tagOf(slots[0]![0]) },
+      checked:
+        known?.checked ?? (this.#client instanceof Cluster ? this.#stranded.check(address) : undefined),
       use: known?.use ?? { failure: undefined, inFlightBytes: 0, opened: 0, broken: 0, refused: 0 },
     };
   }

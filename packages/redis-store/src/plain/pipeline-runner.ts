@@ -17,6 +17,11 @@ export interface PipelineOptions {
   readonly isBinary?: boolean;
 }
 
+interface RunOptions extends PipelineOptions {
+  /** Called before the commands follow MOVED to another server. It rejects if they must not be sent there. */
+  readonly admit: (owner: ServerAddress) => Promise<void>;
+}
+
 /** What a pipeline returned. */
 export interface PipelineResult {
   /** One reply for each command. */
@@ -47,7 +52,7 @@ export class PipelineRunner {
     redis: Redis,
     server: string,
     commands: readonly Command[],
-    options: PipelineOptions,
+    options: RunOptions,
     hops = 0,
   ): Promise<PipelineResult> {
     const { copies = 1, isBinary = false } = options;
@@ -88,14 +93,17 @@ export class PipelineRunner {
     from: Redis,
     redirection: Error,
     commands: readonly Command[],
-    options: PipelineOptions,
+    options: RunOptions,
     hops: number,
   ): Promise<PipelineResult> {
     const client = this.#client;
     const to = redirectionOf(new ReplyError(redirection.message), from.options.host ?? "");
     if (!(client instanceof Cluster) || to === undefined || hops > this.#options.redirectionsMax)
       throw redirection;
-    if (redirection.message.startsWith("MOVED")) client.refreshSlotsCache();
+    if (redirection.message.startsWith("MOVED")) {
+      client.refreshSlotsCache();
+      await options.admit(to);
+    }
     const known = nodeAt(client, to);
     // The cluster client does not know a server that is importing its first slot.
     const target = known ?? from.duplicate({ host: to.host, port: to.port }).on("error", () => {});

@@ -6,6 +6,7 @@ import type { ServerFacts } from "../servers/facts.ts";
 import { readPrimaryFacts } from "../servers/primary-facts.ts";
 import type { Command, PrimarySlots, ServerCommands } from "../servers/server-commands.ts";
 import type { CallOptions, ServersEvents, ServersStatus, ServerUse } from "../servers/servers.ts";
+import { StrandedSlots } from "../servers/stranded-slots.ts";
 import type { Shard, Topology } from "../servers/topology.ts";
 import { keeperTimes, TopologyKeeper } from "../servers/topology-keeper.ts";
 import { createTopologySource } from "../servers/topology-source.ts";
@@ -27,6 +28,7 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
   readonly #options: ResolvedServersOptions & { readonly signal: AbortSignal };
   readonly #now: () => number;
   readonly #closed = new AbortController();
+  readonly #stranded: StrandedSlots;
   #connections: Connections;
   #keeper: TopologyKeeper | undefined;
   #shards: readonly Shard[] = [];
@@ -43,6 +45,10 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     this.#keys = keys;
     this.#options = { ...options, signal: this.#closed.signal };
     this.#now = now;
+    this.#stranded = new StrandedSlots(this.#options, {
+      primaries: () => this.primaries(),
+      onChanged: () => this.#changed(),
+    });
     this.#connections = this.#createConnections();
   }
 
@@ -128,6 +134,10 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     return this.#keeper?.refusal;
   }
 
+  get strandedSlots(): ReadonlyMap<number, string> {
+    return this.#stranded.reasons;
+  }
+
   get clockSkewMs(): number | undefined {
     return commonClockSkew(this.#facts.map(({ clockSkewMs }) => clockSkewMs));
   }
@@ -152,8 +162,8 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
   }
 
   #createConnections(): Connections {
-    const reads = new Connection(this.#options, "read", () => this.#changed());
-    const writes = new Connection(this.#options, "write", () => this.#changed());
+    const reads = new Connection(this.#options, "read", this.#stranded, () => this.#changed());
+    const writes = new Connection(this.#options, "write", this.#stranded, () => this.#changed());
     return { writes, reads };
   }
 

@@ -387,7 +387,8 @@ export class PlainRedisStore extends BaseStore implements CompleteStore {
     const counted = Promise.race([this.#counter.refresh(), delay(countMsMax, undefined, { ref: false })]);
     const [ofServers, health] = await Promise.all([this.#watch.stats(), this.#watch.health(), counted]);
     const assessment = assessServers(this.servers, health, this.#context.options.copies);
-    return { ...this.#counter.counts, ...ofServers, ...assessment, conflicts: this.#conflicts };
+    const warnings = [...this.servers.strandedSlots.values(), ...assessment.warnings];
+    return { ...this.#counter.counts, ...ofServers, ...assessment, warnings, conflicts: this.#conflicts };
   }
 
   /**

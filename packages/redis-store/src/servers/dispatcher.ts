@@ -16,6 +16,8 @@ import type { SlotBatch, SlotOutcome } from "./servers.ts";
 export interface DispatcherDeps {
   /** Returns the server that owns a slot in the known topology, or undefined if none does. */
   readonly ownerOf: (slot: number) => ServerLinks | undefined;
+  /** Returns an error if no command may be sent for the keys of a slot. */
+  readonly refusalOf: (slot: number) => ServerError | undefined;
   /** Returns the links to a server that a redirection named, and creates them if necessary. */
   readonly serverAt: (address: ServerAddress) => ServerLinks;
   /** Called when a server replies with MOVED. */
@@ -70,7 +72,12 @@ export class Dispatcher {
   async dispatch(batches: readonly SlotBatch[]): Promise<SlotOutcome[]> {
     const outcomes = new Array<SlotOutcome>(batches.length);
     const groups = new Map<Lane, Group>();
-    for (const [i, { slot }] of batches.entries()) {
+    for (const [i, { slot, isKeyless }] of batches.entries()) {
+      const error = isKeyless ? undefined : this.#deps.refusalOf(slot);
+      if (error !== undefined) {
+        outcomes[i] = { error };
+        continue;
+      }
       const server = this.#deps.ownerOf(slot);
       if (server === undefined) {
         this.#deps.onStale();
@@ -254,6 +261,8 @@ export class Dispatcher {
     const [{ server, isAsking, mustLoad }] = group as [Pending, ...Pending[]];
     const lane = server.laneOf(slot);
     await lane.attempt;
+    const refused = this.#deps.refusalOf(slot);
+    if (refused !== undefined) return refused.inDoubt();
     const copies = copiesOn(server.name, wanted);
     const parts: { commands: Uint8Array }[] = [];
     let count = 0;
@@ -354,7 +363,7 @@ function refusal(server: ServerLinks, { error, fault }: StateError, isInDoubt: b
 
 /** Adds to an error that its slot is migrating. Redis leaves a slot in that state when a reshard is interrupted. */
 function duringMove(error: ServerError, slot: number): ServerError {
-  const move = `slot ${slot} is being moved: if that was interrupted, run redis-cli --cluster fix`;
+  const move = `slot ${slot} is being moved: if that was interrupted, stop the brokers and run redis-cli --cluster fix`;
   return new ServerError(error.code, `${error.message} (${move})`, error, { cause: error });
 }
 

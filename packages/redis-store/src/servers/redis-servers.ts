@@ -27,6 +27,7 @@ import {
   slotCount,
 } from "./servers.ts";
 import { tagOf } from "./slot.ts";
+import { StrandedSlots } from "./stranded-slots.ts";
 import type { Shard, Topology } from "./topology.ts";
 import { keeperTimes, TopologyKeeper } from "./topology-keeper.ts";
 import { createTopologySource } from "./topology-source.ts";
@@ -70,6 +71,7 @@ class RedisServers implements Servers {
   readonly #probeKey: string | undefined;
   readonly #events = new EventEmitter<ServersEvents>();
   readonly #keeper: TopologyKeeper;
+  readonly #stranded: StrandedSlots;
   readonly #writer: Dispatcher;
   readonly #reader: Dispatcher;
   readonly #replicaReader: ReplicaReader;
@@ -106,7 +108,12 @@ class RedisServers implements Servers {
     const { refreshIntervalMs } = options;
     const times = { refreshIntervalMs, ...keeperTimes };
     this.#keeper = new TopologyKeeper(source, times, (topology) => this.#apply(topology));
+    this.#stranded = new StrandedSlots(this.#options, {
+      primaries: () => this.#primaries,
+      onChanged: () => this.#changed(),
+    });
     const deps = {
+      refusalOf: (slot: number) => this.#stranded.refusalOf(slot),
       onMoved: (slot: number, address: ServerAddress) => this.#move(slot, address),
       onStale: hint,
       onDemoted: ({ name }: ServerLinks) => {
@@ -130,7 +137,7 @@ class RedisServers implements Servers {
     });
     this.#replicaReader = new ReplicaReader({
       shardOf: (slot) => {
-        const owner = this.#owners[slot];
+        const owner = this.#stranded.has(slot) ? undefined : this.#owners[slot];
         const name = owner && nameOf(owner);
         return this.#shards.find(({ primary }) => nameOf(primary) === name);
       },
@@ -171,6 +178,7 @@ class RedisServers implements Servers {
   }
 
   incarnation(slot: number, purpose: "write" | "read" = "write"): number {
+    if (this.#stranded.has(slot)) return 0;
     const links = purpose === "write" ? this.#writeOwners[slot] : this.#readOwners[slot];
     return links?.laneOf(slot).incarnation ?? 0;
   }
@@ -193,6 +201,10 @@ class RedisServers implements Servers {
 
   get topologyRefusal(): string | undefined {
     return this.#keeper.refusal;
+  }
+
+  get strandedSlots(): ReadonlyMap<number, string> {
+    return this.#stranded.reasons;
   }
 
   get clockSkewMs(): number | undefined {
@@ -336,6 +348,8 @@ class RedisServers implements Servers {
       {
         prepare: async (link) => {
           if (!isForReplica) await this.#prepare(link);
+          // A promoted replica gets new links, so no command reaches it before this check.
+          if (!isForReplica && this.deployment === "cluster") await this.#stranded.check(address);
           if (purpose === "write" && this.deployment === "standalone") await closeIfReplica(link);
         },
         nextIncarnation: () => ++this.#incarnations,

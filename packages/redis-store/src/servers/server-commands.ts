@@ -47,7 +47,17 @@ export function batchOf(tag: string, commands: readonly Command[]): SlotBatch {
     writer.begin(command.length);
     for (const part of command) writer.bytes(Buffer.isBuffer(part) ? part : Buffer.from(String(part)));
   }
-  return { slot: slotOf(tag), commands: writer.take(), count: commands.length };
+  return {
+    slot: slotOf(tag),
+    commands: writer.take(),
+    count: commands.length,
+    isKeyless: areKeyless(commands),
+  };
+}
+
+/** Whether commands only ask a server about itself. */
+export function areKeyless(commands: readonly Command[]): boolean {
+  return commands.every(([name]) => name === "INFO");
 }
 
 /** Decodes the replies of the first outcome. @throws {ServerError} if it, or any of its commands, has failed */

@@ -26,6 +26,8 @@ export interface SlotBatch {
   readonly isTransient?: boolean;
   /** Set when the caller can do without a command whose keys are on two servers, because their slot is moving. It gets TRYAGAIN as a reply. */
   readonly acceptsSplit?: boolean;
+  /** Set when the commands have no keys, so that the slot only selects a primary. They are sent even if the slot is stranded. */
+  readonly isKeyless?: boolean;
 }
 
 /** The result of a batch that was executed. */
@@ -147,7 +149,7 @@ export interface Servers extends AsyncDisposable {
 
   /**
    * Returns a number that identifies the slot's current link, by default the write link. The number changes whenever the slot's
-   * primary or the socket to it is replaced. It is 0 while there is no link.
+   * primary or the socket to it is replaced. It is 0 while there is no link, or the slot is stranded.
    */
   incarnation(slot: number, purpose?: "write" | "read"): number;
 
@@ -170,6 +172,8 @@ export interface Servers extends AsyncDisposable {
   readonly clockSkewMs: number | undefined;
   /** Why the current primary cannot be found or used, as when the sentinels have promoted a server that refuses the user. */
   readonly topologyRefusal: string | undefined;
+  /** The slots that are refused because an interrupted reshard has made some of their keys unreachable, each with that reason. */
+  readonly strandedSlots: ReadonlyMap<number, string>;
   /**
    * Reads the {@link facts} from the primaries again.
    *
@@ -189,7 +193,10 @@ export interface Servers extends AsyncDisposable {
 
 /** The state of the servers that both layouts expose, for status and metrics. */
 export interface ServersStatus
-  extends Pick<Servers, "deployment" | "facts" | "clockSkewMs" | "topologyRefusal" | "use"> {
+  extends Pick<
+    Servers,
+    "deployment" | "facts" | "clockSkewMs" | "topologyRefusal" | "strandedSlots" | "use"
+  > {
   primaries(): readonly Omit<Primary, "call">[];
   on(event: keyof ServersEvents, listener: () => void): unknown;
   off(event: keyof ServersEvents, listener: () => void): unknown;

@@ -62,10 +62,7 @@ export function shardsFromNodes(
   askedHost: string,
   hosts: ReadonlyMap<string, string> = new Map(),
 ): Shard[] {
-  const nodes = text
-    .split("\n")
-    .filter((line) => line !== "")
-    .map((line) => nodeFromLine(line, askedHost, hosts));
+  const nodes = nodesFrom(text, askedHost, hosts);
   const shards: Shard[] = [];
   for (const node of nodes) {
     if (!node.flags.has("master") || node.slots.length === 0 || node.address === undefined) continue;
@@ -83,7 +80,8 @@ export function shardsFromNodes(
   return shards.sort((a, b) => a.slots[0]![0] - b.slots[0]![0]);
 }
 
-interface ClusterNode {
+/** A line of CLUSTER NODES. */
+export interface ClusterNode {
   readonly id: string;
   readonly address: ServerAddress | undefined;
   readonly flags: ReadonlySet<string>;
@@ -91,6 +89,26 @@ interface ClusterNode {
   readonly epoch: number;
   readonly isLinked: boolean;
   readonly slots: readonly SlotRange[];
+  /** The slots that it imports, and the id of the target of each slot that it migrates. Only a node's own line has them. */
+  readonly importing: readonly number[];
+  readonly migrating: ReadonlyMap<number, string>;
+}
+
+/** Returns all nodes in the reply to CLUSTER NODES. It has the parameters of {@link shardsFromNodes}. */
+export function nodesFrom(
+  text: string,
+  askedHost: string,
+  hosts: ReadonlyMap<string, string>,
+): ClusterNode[] {
+  const lines = text.split("\n").filter((line) => line !== "");
+  const names = lines.flatMap((line) => {
+    const [, id, name] = /^(\S+) [^ ,]*,([^ ,]+)/.exec(line) ?? [];
+    return id === undefined ? [] : [[id, name!] as const];
+  });
+  // CLUSTER SLOTS omits the nodes without slots. They are called by their announced names if the others are.
+  const usesNames = names.some(([id, name]) => hosts.get(id) === name);
+  const allHosts = usesNames ? new Map([...names, ...hosts]) : hosts;
+  return lines.map((line) => nodeFromLine(line, askedHost, allHosts));
 }
 
 function nodeFromLine(line: string, askedHost: string, hosts: ReadonlyMap<string, string>): ClusterNode {
@@ -113,6 +131,10 @@ function nodeFromLine(line: string, askedHost: string, hosts: ReadonlyMap<string
       .filter((slot) => !slot.startsWith("["))
       .map(rangeFrom)
       .sort((a, b) => a[0] - b[0]),
+    importing: Array.from(line.matchAll(/\[(\d+)-<-/g), ([, slot]) => Number(slot)),
+    migrating: new Map(
+      Array.from(line.matchAll(/\[(\d+)->-(\w+)\]/g), ([, slot, target]) => [Number(slot), target!]),
+    ),
   };
 }
 

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { type Fragment, fragmentFromSamples, type SampleSelector } from "@mon/store";
+import { type Fragment, fragmentFromSamples, type HostRuns, type SampleSelector } from "@mon/store";
 import { allTime } from "@mon/store/internal";
 import { expect, onTestFinished } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
@@ -44,7 +44,7 @@ export async function store(target: Pick<RedisStore, "write">, ...fragments: Fra
 
 /** Returns the values of each series as `host name`, and what is missing. */
 export async function valuesOf(
-  source: Pick<RedisStore, "select">,
+  source: { select(selector: SampleSelector): AsyncIterable<HostRuns> },
   selector: Partial<SampleSelector> = {},
 ): Promise<Record<string, unknown[]>> {
   const hosts = await collect(source.select({ range: allTime, ...selector }));
