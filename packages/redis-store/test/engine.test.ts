@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { type Fragment, fragmentFromSamples } from "@mon/store";
 import { allTime } from "@mon/store/internal";
-import { ChunkMaker, SnapshotReader, Merger } from "@mon/store-engine/internal";
+import { ChunkMaker, Merger, SnapshotReader } from "@mon/store-engine/internal";
 import { afterAll, beforeEach, expect, it, vi } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
 import { until } from "../../../tools/harness/until.ts";
