@@ -22,8 +22,6 @@ import { optionsOf } from "./servers.ts";
 /** The options of each store, so that it can be reopened. */
 const origins = new WeakMap<MetricStore, { options: RedisStoreOptions; deployment: RedisDeployment }>();
 let prefixes = 0;
-const maker = new ChunkMaker();
-afterAll(() => maker.close());
 
 /** A store under test, and the deployment that it runs on. */
 export interface ConformingStore {
@@ -55,6 +53,8 @@ function conformance({
   histories,
   fullHistories = 15,
 }: ConformingStore): void {
+  const maker = new ChunkMaker();
+  afterAll(() => maker.close());
   let deployment: RedisDeployment;
   beforeAll(async () => {
     deployment = await startDeployment(kind, { program });
