@@ -1,5 +1,4 @@
 import { execFile } from "node:child_process";
-import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { allTime } from "@mon/store/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
@@ -117,7 +116,6 @@ test("a host is written to, packed and cleaned while the manifest's slot moves: 
     while (isMoving) {
       await store(writer, report("h", nowMs + acknowledged.length, { a: acknowledged.length }));
       acknowledged.push(acknowledged.length);
-      await delay(1);
     }
   })();
   const upkeep = (async () => {
@@ -273,7 +271,12 @@ test("after a planned failover of the source, both layouts refuse a half-moved s
   const cause = expect.stringMatching(interruptionOf(tag));
   const next = report(tag, nowMs + 1, { a: 1 });
   expect((await send(servers, tag, [`INCR counter:{${tag}}`])).error).toMatchObject({ message: cause });
-  expect(await plain.write([next])).toMatchObject([{ status: "retry", reason: cause }]);
+  // The first write may still reach the former primary, which refuses it for another reason.
+  await until("the refusal", async () => {
+    const [result] = await plain.write([next]);
+    expect(result).toMatchObject({ status: "retry" });
+    return result!.status === "retry" && interruptionOf(tag).test(result!.reason);
+  });
   expect(await servers.read([{ ...batch(tag, "INFO server"), isKeyless: true }])).toMatchObject([
     { ageMs: 0 },
   ]);
