@@ -112,6 +112,11 @@ export class Collisions {
       if (reason === "duplicate_series") this.add({ hostId, series: name });
   }
 
+  /** Forgets the values that were seen, because they may have been deleted. Other ones are then corrections. */
+  forgetValues(): void {
+    this.#keys.fill(0);
+  }
+
   /** Compares fragments with earlier ones. A fragment may be given more than once. */
   inspect(fragments: readonly Fragment[]): void {
     this.#inspect(fragments, true);

@@ -83,7 +83,7 @@ export interface IntakeDeps {
   /** Called with fragments that the store has just written. It must not throw or retain their bytes. */
   readonly stored?: (fragments: readonly Fragment[]) => void;
   /** Counts the series that occur twice in one report. */
-  readonly collisions?: Pick<Collisions, "addRejections"> | undefined;
+  readonly collisions?: Pick<Collisions, "addRejections" | "forgetValues"> | undefined;
   /** If set, a sender that is restricted to some hosts cannot name another known host in the label `instance`. */
   readonly hostExists?: HostLookup | undefined;
   /** Absent when all fragments go to the store. */
@@ -306,6 +306,7 @@ export class Intake {
 
   /** Forgets the recent fragments, see {@link Deduplicator.clear}. */
   forgetRepeats(): void {
+    this.#deps.collisions?.forgetValues();
     this.#deduplicator.clear();
     this.#queuedRepeats.clear();
   }

@@ -89,3 +89,12 @@ it("keeps a shared series of each host, so that a busy one does not hide the oth
   nowMs = 600_000;
   expect(hosts()).toEqual(["busy"]);
 });
+
+it("does not count a correction after a delete, which makes the intake forget its repeats", () => {
+  const collisions = new Collisions(() => 0);
+  const intake = new Intake({ store: new MemoryStore(), clock: new VirtualClock(), collisions });
+  collisions.inspect([errors("a", 1, 1)]);
+  intake.forgetRepeats();
+  collisions.inspect([errors("a", 1, 2)]);
+  expect(collisions.count).toBe(0);
+});
