@@ -38,6 +38,13 @@ describe("a finding about rejections", () => {
       [],
     );
 
+  it("keeps counting a sender that has paused, but no longer names it", () => {
+    const paused = { hostId: "idle", lastMs: entry.lastMs - 400_000, firstMs: entry.lastMs - 500_000 };
+    expect(findingsOf(0, {}, paused)).toMatchObject([
+      { summary: expect.not.stringContaining("idle"), meaning: expect.stringMatching(/^70 rejections/) },
+    ]);
+  });
+
   it("names sender, reason and remedy", () => {
     expect(findingsOf(0, {})).toMatchObject([
       {

@@ -40,8 +40,8 @@ export function rejectionFindings(
     .flatMap(([cause, entries]): Finding[] => {
       const current = entries.filter(({ lastMs }) => nowMs - lastMs < currentMs);
       if (current.length > 0)
-        return [findingOf(current, current.some(isLasting) ? "warning" : "notice", nowMs)];
-      return adviceFor(cause).effect === "rejected" ? [findingOf(entries, "notice", nowMs)] : [];
+        return [findingOf(entries, current, current.some(isLasting) ? "warning" : "notice", nowMs)];
+      return adviceFor(cause).effect === "rejected" ? [findingOf(entries, entries, "notice", nowMs)] : [];
     })
     .sort((a, b) => Number(a.severity === "notice") - Number(b.severity === "notice"))
     .slice(0, findingsMax);
@@ -54,9 +54,13 @@ function isLasting({ cause, protocol, firstMs, lastMs }: RejectionEntry): boolea
   return isLoss && cause !== "restarting" && lastMs - firstMs >= repeatedMs;
 }
 
-/** @param entries - of one cause, the latest first */
+/**
+ * @param entries - of one cause, the latest first. All are counted, or the count would fall and rise as senders pause and resume.
+ * @param named - those whose senders are named
+ */
 function findingOf(
   entries: readonly RejectionEntry[],
+  named: readonly RejectionEntry[],
   severity: Finding["severity"],
   nowMs: number,
 ): Finding {
@@ -71,7 +75,7 @@ function findingOf(
   return {
     kind,
     severity,
-    summary: printable(`${subject} from ${sendersText(entries)} were ${verb} (${title})`),
+    summary: printable(`${subject} from ${sendersText(named)} were ${verb} (${title})`),
     meaning: printable(
       count === 1 ? `1 ${noun} ${when} (${example})` : `${count} ${noun}s ${when} (the last: ${example})`,
     ),
