@@ -10,6 +10,7 @@ import {
   BrokerState,
   FindingSeverity,
   type StoreServerSchema,
+  type StoreStatusSchema,
 } from "@mon/proto";
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes, residentMemoryBytes } from "@mon/runtime";
@@ -161,7 +162,10 @@ function intakeStatus({ intake, budget, telemetry }: AdminDeps) {
   };
 }
 
-async function storeStatus({ stored, collisions }: AdminDeps) {
+export async function storeStatus({
+  stored,
+  collisions,
+}: Pick<AdminDeps, "stored" | "collisions">): Promise<MessageInitShape<typeof StoreStatusSchema>> {
   const { store, location, copies, retentionMs } = stored;
   const stats = await (stored.stats?.() ?? store.stats());
   // The status must be available even if the store is not, or its hosts are still being migrated.
