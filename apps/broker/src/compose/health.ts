@@ -57,7 +57,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
   const refusal = (): string | undefined => (cluster === undefined ? clockProblem() : cluster.status.refusal);
   const accessProblem = (): string | undefined =>
     cluster?.consensus.knowsTokens === false
-      ? "this broker has not loaded the cluster's tokens yet"
+      ? "this broker is still catching up with its cluster"
       : undefined;
   const certificates: Health["certificates"] = () => certificateFactsOf({ callers: tls, peers: peerTls });
   const refusedNames = new RefusedNames(monotonicNow);

@@ -6,7 +6,7 @@ const REASONS: readonly (readonly [english: RegExp, chinese: string])[] = [
   [/^the token expired at (.*)/, "该令牌已于 $1 过期"],
   [/^the role (\S+) may not call .*/, "角色 $1 无权执行此操作"],
   [/^too many wrong tokens came from this address$/, "来自此地址的无效令牌过多，请稍后重试"],
-  [/^this broker cannot check tokens yet.*/, "此 Broker 正在与集群同步，暂时无法验证令牌"],
+  [/^this broker is still catching up with its cluster.*/, "此 Broker 仍在与集群同步"],
 ];
 
 /** Translates the broker's reason for a refusal. A reason that is not known is quoted. */

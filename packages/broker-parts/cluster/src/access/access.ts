@@ -179,7 +179,7 @@ const unknown: AccessRefusal = {
 const revoked: AccessRefusal = { code: "UNAUTHENTICATED", reason: "the token was revoked" };
 const notKnown: AccessRefusal = {
   code: "UNAVAILABLE",
-  reason: "this broker cannot check tokens yet, because it is catching up with its cluster",
+  reason: "this broker is still catching up with its cluster",
   retryDelayMs: 1_000,
 };
 

@@ -37,7 +37,7 @@ export function createAccessService({
         roleName: role,
       } = values.get(connectionKey).caller ?? {};
       if (role === undefined && !access.knowsTokens) {
-        const reason = "this broker cannot check tokens yet, because it is catching up with its cluster";
+        const reason = "this broker is still catching up with its cluster";
         throw new ConnectError(reason, Code.Unavailable);
       }
       const { isOpen } = access;
