@@ -22,6 +22,7 @@ import {
   StoreError,
   seriesKey,
 } from "../src/index.ts";
+import { ruleHostPrefix } from "../src/internal-hosts.ts";
 import { arbitrarySamples } from "./support/arbitrary-samples.ts";
 
 /** 2026-01-01T00:00:00Z. */
@@ -582,4 +583,10 @@ describe("version 2", () => {
       expect(await answersOf(target)).toEqual(await answersOf(await storeOf(...rows.slice(10))));
     },
   );
+});
+
+it("does not count the hosts under which rules store their results", async () => {
+  const store = await storeOf(report("h", t0, { a: 1 }), report(`${ruleHostPrefix}0`, t0, { a: 1 }));
+  const backup = await bytesOf(createBackup(store, options));
+  expect(await verifyBackup(pieces(backup))).toMatchObject({ hosts: 1, partitions: 2 });
 });

@@ -1,5 +1,6 @@
 import { Chunk } from "../chunk/chunk.ts";
 import { chunksOfPartitions } from "../chunk/export-chunks.ts";
+import { isUnlistedHost } from "../internal-hosts.ts";
 import type { Loss } from "../loss/loss.ts";
 import type { MetricStore, Partition } from "../store.ts";
 import { lossMarker } from "./backup-losses.ts";
@@ -88,13 +89,16 @@ export async function* chunkRecords(
       : { kind: "damage", partition: one.partition, reason: one.damage };
 }
 
-/** The metadata of all hosts, a page at a time. */
+/** The metadata of all hosts, a page at a time. The hosts of rules have none, and would be counted although users never see them. */
 async function* metadataOf(store: BackupSource): AsyncGenerator<readonly HostDocument[]> {
   let after: string | undefined;
   while (true) {
     const page = await store.hosts({ limit: hostsPerFrame, ...(after !== undefined && { after }) });
-    if (page.length > 0)
-      yield page.map(({ hostId, lastSeenMs, metadata }) => ({ hostId, lastSeenMs, metadata }));
+    const described = page.filter(
+      ({ hostId, metadata }) => !isUnlistedHost(hostId) || Object.keys(metadata).length > 0,
+    );
+    if (described.length > 0)
+      yield described.map(({ hostId, lastSeenMs, metadata }) => ({ hostId, lastSeenMs, metadata }));
     if (page.length < hostsPerFrame) return;
     after = page.at(-1)!.hostId;
   }
