@@ -33,13 +33,15 @@ type LossGroup = readonly [LossRecord, ...LossRecord[]];
 /** Groups the records by the loss that they describe. */
 export function groupLosses(losses: readonly LossRecord[]): LossGroup[] {
   const covering = coveringReasons(losses.map(({ reason }) => reason));
-  const isCovered = ({ reason }: LossRecord): number => Number(covering.get(reason) !== reason);
   const groups = Map.groupBy(losses, (loss) =>
-    isOfRedis(loss) ? `${loss.copies[0]!.storeId} ${covering.get(loss.reason)}` : loss.id,
+    isOfStore(loss) ? `${loss.copies[0]!.storeId} ${covering.get(loss.reason)}` : loss.id,
   );
-  return [...groups.values()].flatMap((records): LossGroup[] => {
-    const [first, ...others] = records.toSorted((a, b) => isCovered(a) - isCovered(b));
-    return isCovered(first!) ? records.map((one) => [one]) : [[first!, ...others]];
+  return Array.from(groups.values(), (records): LossGroup => {
+    const reason = covering.get(records[0]!.reason)!;
+    const [first, ...others] = records.toSorted(
+      (a, b) => Number(a.reason !== reason) - Number(b.reason !== reason),
+    );
+    return others.length === 0 ? [first!] : [{ ...first!, reason }, ...others];
   });
 }
 
@@ -51,7 +53,7 @@ export function groupLine(group: LossGroup): string {
 /** Says how a loss can be ended. The backup that would end it may never have been made. */
 export function lossRemedy(group: LossGroup): string {
   const [{ isCopy, copies, copiesNeeded }] = group;
-  if (isOfRedis(group[0]))
+  if (isOfRedis(group))
     return printable(
       `restore the newest backups, of any broker. Unless a complete one began after ${lastWriteOf(group)}, ` +
         `later samples may stay missing: then ${acceptance(group)}`,
@@ -69,7 +71,7 @@ export function lossRemedy(group: LossGroup): string {
 /** Describes the losses that a restore has not ended, each in one line. */
 export function stillLost(losses: readonly LossRecord[]): string[] {
   return groupLosses(losses).map((group) => {
-    const advice = isOfRedis(group[0])
+    const advice = isOfRedis(group)
       ? printable(
           `samples that were written after the backup began may still be missing, because no complete backup of this store from after ` +
             `${lastWriteOf(group)} was restored. If you have none, ${acceptance(group)}`,
@@ -79,9 +81,14 @@ export function stillLost(losses: readonly LossRecord[]): string[] {
   });
 }
 
-/** Whether a backup of a Redis can end the loss. Its copy names the broker that noticed it, but any broker's backup serves. */
-function isOfRedis({ reason, isCopy, copies }: LossRecord): boolean {
-  return reason.startsWith("redis at ") && !isCopy && copies.length === 1 && copies[0]!.storeId !== "";
+function isOfStore({ isCopy, copies }: LossRecord): boolean {
+  return !isCopy && copies.length === 1 && copies[0]!.storeId !== "";
+}
+
+/** Whether a backup of a Redis can end the loss. Each copy names the broker that noticed it, but any broker's backup serves. */
+function isOfRedis(group: LossGroup): boolean {
+  const brokerIds = new Set(group.map(({ copies }) => copies[0]?.brokerId));
+  return isOfStore(group[0]) && (group[0].reason.startsWith("redis ") || brokerIds.size > 1);
 }
 
 function lastWriteOf(group: LossGroup): string {

@@ -36,3 +36,12 @@ it("a restore says once why such a loss remains, and how to end it", () => {
     ),
   ]);
 });
+
+it("all that one failover has lost is shown as one loss, although no record has its whole range", () => {
+  const ofJournal = (brokerId: string): LossRecord => ({
+    ...gap(brokerId, 9),
+    reason: `redis has lost recent writes; samples from ${iso(2)} to ${iso(9)} may be missing`,
+  });
+  const groups = groupLosses([...records, ofJournal("b1"), ofJournal("b2")]);
+  expect(groups.map((group) => [group[0].reason, group.length])).toEqual([[gap("b1", 9).reason, 5]]);
+});

@@ -201,7 +201,7 @@ it("reports a lost journal whose writer has died, until the loss is ended", asyn
   expect(await process.read()).toEqual({ values: [], isPartial: true });
   await process.store.deleteSamples(everything);
   const losses = await process.store.lossRecords();
-  expect(losses).toMatchObject([{ reason: expect.stringContaining("records of the journal") }]);
+  expect(losses).toMatchObject([{ reason: expect.stringMatching(/^redis has lost /) }]);
   await (await start()).store.endLoss(losses[0]!.id);
   expect(await process.read()).toEqual({ values: [], isPartial: false });
 });
@@ -388,7 +388,9 @@ it("reports a manifest that was lost while no process ran", async () => {
   await server.redis.del(await keysOf(...manifestKinds));
   const process = await start();
   expect(await process.read()).toEqual({ values: [], isPartial: true });
-  expect((await process.store.stats()).damage).toEqual([expect.stringContaining("the manifest is lost")]);
+  expect((await process.store.stats()).damage).toEqual([
+    expect.stringContaining("redis has lost stored data"),
+  ]);
 });
 
 it("reports the loss of all keys", async () => {

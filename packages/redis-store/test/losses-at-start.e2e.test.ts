@@ -28,7 +28,7 @@ const emptied = ({ port }: { port: number }) => ({
 
 /** The packed layout also records a lost manifest, if a segment has outlived it. That depends on where the segments are. */
 async function lossesOfServers(store: Store): Promise<Loss[]> {
-  return (await store.lossRecords()).filter(({ reason }) => !reason.startsWith("the manifest is lost"));
+  return (await store.lossRecords()).filter(({ reason }) => !reason.startsWith("redis has lost stored data"));
 }
 
 async function write(store: Store, timestampMs = Date.now()): Promise<void> {

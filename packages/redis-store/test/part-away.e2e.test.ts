@@ -144,7 +144,7 @@ test("when the manifest's shard comes back empty, a running store keeps the othe
   expect(await valuesOf(second)).toMatchObject({
     "h old": all.filter((day) => !withManifest.includes(day)),
     "h a": [0, 1],
-    missing: expect.arrayContaining([expect.stringContaining("the manifest is lost")]),
+    missing: expect.arrayContaining([expect.stringContaining("redis has lost stored data")]),
   });
   expect(await second.lossRecords()).not.toEqual([]);
 });

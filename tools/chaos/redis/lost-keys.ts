@@ -58,7 +58,7 @@ export async function loseManifest(context: FaultContext): Promise<void> {
   await admin(server, "DEL", ...(keys as string[][]).flat());
   note("manifests deleted");
   const isOfManifest = ({ reason }: { readonly reason: string }): boolean =>
-    reason.includes("the manifest is lost");
+    reason.includes("redis has lost stored data");
   await until("the loss to be recorded", async () =>
     (await store.lossRecords().catch(() => [])).some(isOfManifest),
   );

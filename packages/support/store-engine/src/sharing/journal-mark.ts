@@ -42,8 +42,17 @@ export function emptyMark(wallMs: number): JournalMark {
   };
 }
 
-/** Describes a loss of a shared store. All processes give the loss of one `subject` the same record. */
-export function sharedLoss(subject: string, { minMs, maxMs }: Readonly<InstantRange>, wallMs: number): Loss {
+/**
+ * Describes a loss of a shared store. All processes give the loss of one `subject` the same record.
+ *
+ * @param cause - what users are told. `coveringReasons` joins the losses of one event by its first words.
+ */
+export function sharedLoss(
+  subject: string,
+  { minMs, maxMs }: Readonly<InstantRange>,
+  wallMs: number,
+  cause: string = minMs > 0 ? "redis has lost recent writes" : "redis has lost stored data",
+): Loss {
   const iso = (ms: number): string => new Date(ms).toISOString();
   const from = minMs > 0 ? `from ${iso(minMs)}` : "of any time";
   return {
@@ -54,6 +63,6 @@ export function sharedLoss(subject: string, { minMs, maxMs }: Readonly<InstantRa
     toWallMs: wallMs,
     startMs: minMs,
     endMs: maxMs,
-    what: `${subject}; samples ${from} to ${iso(maxMs)} may be missing`,
+    what: `${cause}; samples ${from} to ${iso(maxMs)} may be missing`,
   };
 }

@@ -113,11 +113,8 @@ function lossOfMixed({ segments, now }: SuccessionDeps, past: PastDelete, source
     const { startMs, endMs } = rangeOfSegment(info);
     if (sourcesOf(info.name).size > 1) widen(mixed, { minMs: startMs, maxMs: Math.min(endMs, maxInstantMs) });
   }
-  return sharedLoss(
-    `the delete of ${new Date(past.deletedMs).toISOString()} was repeated after a failover, and may have removed later samples`,
-    mixed,
-    now(),
-  );
+  const cause = `the delete of ${new Date(past.deletedMs).toISOString()} was repeated after a failover, and may have removed later samples`;
+  return sharedLoss(cause, mixed, now(), cause);
 }
 
 async function relist(
