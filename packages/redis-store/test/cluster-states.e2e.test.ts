@@ -128,18 +128,10 @@ test("ASK: what has left the slot's old server is done at the new one, the rest 
   await send(servers, "ask", ["SET stays:{ask} 1", "SET moves:{ask} 1"]);
   await migration.begin();
   await migration.move("moves:{ask}");
-  const lines = [
-    "INCR stays:{ask}",
-    "INCR moves:{ask}",
-    "MULTI",
-    "INCR moves:{ask}",
-    "INCR moves:{ask}",
-    "EXEC",
-    "GET stays:{ask}",
-  ];
+  const lines = ["INCR stays:{ask}", "INCR moves:{ask}", "INCRBY moves:{ask} 2", "GET stays:{ask}"];
   const outcome = await send(servers, "ask", lines, { copies: 2 });
   expect(outcome).toMatchObject({
-    replies: [2, 2, "OK", "QUEUED", "QUEUED", [3, 4], bytesOf("2")],
+    replies: [2, 2, 4, bytesOf("2")],
     copies: 2,
     incarnation: 0,
   });
@@ -166,7 +158,7 @@ test("MOVED: the batch is done at the slot's new server, the next goes there at 
   expect(servers.incarnation(slot)).not.toBe(before.error ?? before.incarnation);
 });
 
-test("TRYAGAIN: a transaction over keys on both sides waits until the slot is whole again", async () => {
+test("TRYAGAIN: a command on keys on both sides waits until the slot is whole again", async () => {
   const script = new Script("return redis.call('INCR', KEYS[1]) + redis.call('INCR', KEYS[2])");
   const { servers, migration } = await openWithMigration("both", [script], 64);
   await send(servers, "both", ["SET a:{both} 1", "SET b:{both} 1"]);

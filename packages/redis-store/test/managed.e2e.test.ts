@@ -59,7 +59,7 @@ describe.each(["rename-command", "an ACL"])("commands that are blocked by %s", (
     expect(await admin(deployment.servers[0]!, "DBSIZE")).toBe(0);
   });
 
-  it.each(["SCRIPT", "EVALSHA", "MULTI"])("only the packed layout requires %s", async (command) => {
+  it.each(["SCRIPT", "EVALSHA"])("only the packed layout requires %s", async (command) => {
     await using deployment = await startWithout(command);
     await expect(storeOf(deployment, "packed").open()).rejects.toThrow(
       new RegExp(`refuses .*${command}.* set store.redis.layout to plain`),

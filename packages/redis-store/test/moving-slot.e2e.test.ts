@@ -321,3 +321,93 @@ test("when the target of the manifest's half-moved slot dies, the keys that have
   expect(await whenAvailable(() => valuesOf(first))).toEqual({ "h a": [0, 1] });
   expect(await first.lossRecords()).toEqual([]);
 }, 120_000);
+
+test("while redis-cli repairs a half-moved slot, neither layout creates the keys that are on the other server again (P3)", async () => {
+  const packed = await openStore({ servers: optionsOf(deployment), options: { prefix: "repaired" } });
+  const options = { prefix: "repaired-plain" };
+  const plain = new PlainRedisStore({ servers: optionsOf(deployment), now: Date.now, options });
+  onTestFinished(() => plain.close());
+  await plain.open();
+  const stores = [packed, plain];
+  for (const one of stores) await store(one, report(manifestTag, nowMs, { a: 0 }));
+  await packed.pack(allTime.endMs);
+  const migration = migrationOf(deployment, packed.servers!, manifestTag);
+  await moveSome(migration, /^repaired/);
+  for (const one of stores) await store(one, report(manifestTag, nowMs + 1, { a: 1 }));
+  // This is the first step of a repair that keeps the slot at its source.
+  await admin(migration.source, "CLUSTER", "SETSLOT", String(slotOf(manifestTag)), "STABLE");
+  const next = report(manifestTag, nowMs + 2, { a: 2 });
+  for (const [result] of await Promise.all(stores.map((one) => one.write([next]))))
+    expect(result).toMatchObject({ status: "retry" });
+  await until("the refusal", async () =>
+    interruptionOf(manifestTag).test((await packed.stats()).unavailable ?? ""),
+  );
+  expect((await migration.left()).filter((key) => key.startsWith("repaired"))).toEqual([]);
+
+  await fixCluster(migration.source);
+  for (const one of stores) {
+    await until("a write", async () => (await one.write([next]))[0]!.status === "stored");
+    expect(await whenAvailable(() => valuesOf(one))).toEqual({ [`${manifestTag} a`]: [0, 1, 2] });
+    expect(await one.lossRecords()).toEqual([]);
+  }
+}, 120_000);
+
+test("a half-moved slot is refused although neither of its primaries knows of the move, until it is repaired (P3)", async () => {
+  const own = await startOwnCluster();
+  const first = await openStore({ servers: optionsOf(own) });
+  await store(first, report("h", nowMs, { a: 0 }));
+  const migration = migrationOf(own, first.servers!, manifestTag);
+  await first.close();
+  const { source, target } = migration;
+  const [owner, holder] = [await replicaOf(own, source), await replicaOf(own, target)];
+  await moveSome(migration, /:manifest:|:records:/);
+  const keysOfOwner = (): Promise<unknown> =>
+    admin(owner, "CLUSTER", "COUNTKEYSINSLOT", String(slotOf(manifestTag)));
+  const left = await keysOfOwner();
+  for (const [primary, successor] of [
+    [source, owner],
+    [target, holder],
+  ] as const) {
+    await admin(successor, "CLUSTER", "FAILOVER");
+    await until("the failover", async () =>
+      textOf(await admin(primary, "INFO", "replication")).includes("role:slave"),
+    );
+  }
+
+  const second = await whenAvailable(() => openStore({ servers: optionsOf(own) }));
+  const remedy = /:(\d+) are unreachable: run (CLUSTER SETSLOT \d+ IMPORTING \w+)/;
+  await until("the refusal", async () => remedy.test((await second.stats()).unavailable ?? ""));
+  const [, port, command] = remedy.exec((await second.stats()).unavailable!)!;
+  expect(Number(port)).toBe(holder.port);
+  expect(await keysOfOwner()).toBe(left);
+
+  await admin(holder, ...command!.split(" "));
+  await fixCluster(owner);
+  await until(
+    "a write",
+    async () => (await second.write([report("h", nowMs + 1, { a: 1 })]))[0]!.status === "stored",
+  );
+  expect(await whenAvailable(() => valuesOf(second))).toEqual({ "h a": [0, 1] });
+  expect(await second.lossRecords()).toEqual([]);
+}, 120_000);
+
+test("a store does not create its manifest or records again, even if a repair begins before it has seen the move (P3)", async () => {
+  const own = await startOwnCluster();
+  const first = await openStore({ servers: optionsOf(own) });
+  await store(first, report("h", nowMs, { a: 0 }));
+  const migration = migrationOf(own, first.servers!, manifestTag);
+  await migration.begin();
+  const records = (await migration.left()).filter((key) => key.includes(":records:"));
+  const { source, target } = migration;
+  await admin(source, "MIGRATE", "127.0.0.1", String(target.port), "", "0", "5000", "KEYS", ...records);
+  await admin(source, "CLUSTER", "SETSLOT", String(slotOf(manifestTag)), "STABLE");
+  await expect(first.pack(allTime.endMs)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+  expect((await migration.left()).filter((key) => records.includes(key))).toEqual([]);
+  await fixCluster(source);
+  await until(
+    "a write",
+    async () => (await first.write([report("h", nowMs + 1, { a: 1 })]))[0]!.status === "stored",
+  );
+  expect(await whenAvailable(() => valuesOf(first))).toEqual({ "h a": [0, 1] });
+  expect(await first.lossRecords()).toEqual([]);
+}, 120_000);

@@ -2,13 +2,10 @@ import { expect, test } from "vitest";
 import { faultOf, redirectionOf, stateErrorIn } from "../src/servers/reply-faults.ts";
 import { ReplyError } from "../src/wire/reply.ts";
 
-test("the cause is found beside its consequence, and within a transaction's replies", () => {
+test("an error about the server's state is found among other replies", () => {
   const oom = new ReplyError("OOM command not allowed when used memory > 'maxmemory'.");
-  const aborted = new ReplyError("EXECABORT Transaction discarded because of previous errors.");
   const own = new ReplyError("WRONGTYPE Operation against a key holding the wrong kind of value");
-  expect(stateErrorIn(["OK", oom, aborted], 0, 3)?.error).toBe(oom);
-  expect(stateErrorIn(["OK", "QUEUED", ["OK", own, [oom]]], 0, 3)?.error).toBe(oom);
-  expect(stateErrorIn(["OK", own, aborted], 0, 3)).toBeUndefined();
+  expect(stateErrorIn(["OK", own, oom], 0, 3)?.error).toBe(oom);
   expect(stateErrorIn(["OK", own, null, new Uint8Array(), 7, []], 0, 6)).toBeUndefined();
   expect(stateErrorIn([oom, "OK"], 1, 2)).toBeUndefined();
 });
@@ -22,17 +19,6 @@ test("before Redis 7 an error within a script is quoted in another", () => {
     faultOf(new ReplyError("ERR Error running script (call to f_2fd): @user_script:1: wrong")),
   ).toBeUndefined();
   expect(faultOf(new ReplyError("ERR value is not an integer or out of range"))).toBeUndefined();
-});
-
-test.each([
-  ["OOM command not allowed when used memory > 'maxmemory'.", "out-of-memory"],
-  ["READONLY You can't write against a read only replica.", "read-only"],
-  ["NOREPLICAS Not enough good replicas to write.", "too-few-replicas"],
-  ["MISCONF Redis is configured to save RDB snapshots", "cannot-persist"],
-  ["LOADING Redis is loading the dataset in memory", "busy"],
-])("EXEC quotes why a transaction is refused: %s", (reason, fault) => {
-  const aborted = new ReplyError(`EXECABORT Transaction discarded because of: ${reason}`);
-  expect(stateErrorIn(["OK", "QUEUED", aborted], 0, 3)?.fault.fault).toBe(fault);
 });
 
 test("redirections name a slot and a server, the asked host when they leave it out", () => {

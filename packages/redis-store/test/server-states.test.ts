@@ -87,12 +87,11 @@ test("views of one buffer go out in one write, in any order of buffers", async (
   });
 });
 
-test("OOM: the batch is refused, retryably, its transaction undone, until memory is there again", async () => {
+test("OOM: the batch is refused, retryably, until memory is there again", async () => {
   const servers = await open(deployment);
   await send(servers, "a", ["SET x:{a} 1"]);
   await admin(server, "CONFIG", "SET", "maxmemory", "1");
-  const transaction = ["MULTI", "DEL x:{a}", "SET y:{a} 1", "EXEC"];
-  const refused = await send(servers, "a", transaction);
+  const refused = await send(servers, "a", ["SET y:{a} 1"]);
   expect(refused.error).toMatchObject({
     code: "STORE_UNAVAILABLE",
     fault: "out-of-memory",
@@ -103,9 +102,7 @@ test("OOM: the batch is refused, retryably, its transaction undone, until memory
   const [read] = await servers.read([batch("a", "EXISTS x:{a}")]);
   expect(read).toMatchObject({ replies: [1] });
   await admin(server, "CONFIG", "SET", "maxmemory", "0");
-  expect(await send(servers, "a", transaction)).toMatchObject({
-    replies: ["OK", "QUEUED", "QUEUED", [1, "OK"]],
-  });
+  expect(await send(servers, "a", ["SET y:{a} 1"])).toMatchObject({ replies: ["OK"] });
 });
 
 test("OOM within a script is the server's state, not the script's error", async () => {

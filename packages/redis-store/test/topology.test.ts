@@ -31,7 +31,13 @@ test("CLUSTER NODES gives primaries by slots, with replicas that can be reached"
         slots: [[1, 5460]],
         epoch: 1,
       },
-      { primary: { host: "127.0.0.1", port: 30_002 }, replicas: [], slots: [[5461, 10_922]], epoch: 2 },
+      {
+        primary: { host: "127.0.0.1", port: 30_002 },
+        replicas: [],
+        absentReplicas: [{ host: "127.0.0.1", port: 30_005 }],
+        slots: [[5461, 10_922]],
+        epoch: 2,
+      },
       {
         primary: { host: "10.0.0.3", port: 30_003 },
         replicas: [],
@@ -82,6 +88,18 @@ test("a slot is stranded while only one primary knows of its move", () => {
   expect(stranded(promoted, target)).toEqual([7]);
   expect(stranded(source, promoted, target)).toEqual([7]);
   expect(stranded(source, primaryWith("d", 2, "10-19"))).toEqual([7]);
+});
+
+test("keys outside their owner strand a slot, unless it is moving there", () => {
+  const holder = primaryWith("b", 2, "10-19");
+  const stranded = (owner: ClusterNode, node: ClusterNode) => [
+    ...strandedIn(
+      { answers: [owner, node], silent: new Set(), strays: [{ node, slot: 7 }] },
+      new Map(),
+    ).keys(),
+  ];
+  expect(stranded(primaryWith("a", 1, "0-9"), holder)).toEqual([7]);
+  expect(stranded(primaryWith("a", 1, "0-9 [7->-b]"), primaryWith("b", 2, "10-19 [7-<-a]"))).toEqual([]);
 });
 
 test("a primary that cannot be asked strands no slot, and frees none", () => {

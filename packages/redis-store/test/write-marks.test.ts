@@ -96,6 +96,7 @@ it("records a loss when a server is emptied while its connections stay open (R27
       layout: "packed",
       policy: {},
       isPrimary: async () => false,
+      discover: () => Promise.reject(new Error("only a delete asks")),
       topologyRefusal: () => undefined,
     },
     { now: Date.now },

@@ -3,12 +3,15 @@ import type { Copies } from "../servers/copies.ts";
 import type { Script } from "../servers/script.ts";
 import type { ReadOutcome, Servers, SlotBatch, SlotOutcome } from "../servers/servers.ts";
 import { slotOf } from "../servers/slot.ts";
+import { decodeCommands } from "../wire/command-parts.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import { type Reply, ReplyError } from "../wire/reply.ts";
 
 /** A pair of byte arrays is sent as one argument. */
 export type Argument = string | number | Uint8Array | readonly [Uint8Array, Uint8Array];
 export type BinaryCommand = readonly Argument[];
+
+const severalKeys = { acceptsSplit: true, expectsKeys: true } as const;
 
 /**
  * Runs commands on the primary of a hash tag, and returns bulk strings as bytes. A tag may also be a part of a key, with the tag in
@@ -36,20 +39,25 @@ export class BinaryCommands {
    * still flush and delete. New reports have to be refused before they get here.
    */
   async send(tag: string, ...commands: readonly BinaryCommand[]): Promise<readonly Reply[]> {
-    return repliesOf(await this.#send(tag, commands, false));
+    return repliesOf(await this.#send(tag, commands, {}));
+  }
+
+  /** As {@link send}, for a key that must not be created again while it is on another server. */
+  async sendToKnown(tag: string, command: BinaryCommand): Promise<Reply> {
+    return repliesOf(await this.#send(tag, [command], { expectsKeys: true }))[0]!;
   }
 
   /** Sends a command on several keys. @returns undefined if it was not run, because their slot is half moved */
   async sendUnlessSplit(tag: string, command: BinaryCommand): Promise<Reply | undefined> {
-    return replyUnlessSplit(await this.#send(tag, [command], true));
+    return replyUnlessSplit(await this.#send(tag, [command], severalKeys));
   }
 
   async #send(
     tag: string,
     commands: readonly BinaryCommand[],
-    acceptsSplit: boolean,
+    keys: Pick<SlotBatch, "acceptsSplit" | "expectsKeys">,
   ): Promise<readonly SlotOutcome[]> {
-    const batch = { ...this.#batchOf(tag, commands), copies: this.#copies, acceptsSplit };
+    const batch = { ...this.#batchOf(tag, commands), copies: this.#copies, ...keys };
     let [outcome] = await this.#servers.send([batch]);
     if (outcome!.error?.fault === "out-of-memory") {
       this.#onFull();
@@ -92,7 +100,7 @@ export class BinaryCommands {
 
   /** As {@link sendUnlessSplit}, for a command that only reads. */
   async readUnlessSplit(tag: string, command: BinaryCommand): Promise<Reply | undefined> {
-    const batch = { ...this.#batchOf(tag, [command]), isTransient: true, acceptsSplit: true };
+    const batch = { ...this.#batchOf(tag, [command]), isTransient: true, ...severalKeys };
     return replyUnlessSplit(await this.#servers.read([batch]));
   }
 
@@ -135,17 +143,7 @@ const passMemoryCheck = "redis.pcall('HDEL', KEYS[1], '')";
 
 /** Turns each command of a batch into a script that a full server runs. It decodes them, because their arguments may have been reused. */
 function evenWhenFull({ commands }: SlotBatch): BinaryCommand[] {
-  const parsed: Uint8Array[][] = [];
-  const bytes = Buffer.from(commands.buffer, commands.byteOffset, commands.length);
-  for (let at = 0; at < bytes.length; ) {
-    const end = bytes.indexOf("\r\n", at);
-    const isArray = bytes[at] === 0x2a;
-    const length = isArray ? 0 : Number(bytes.toString("latin1", at + 1, end));
-    if (isArray) parsed.push([]);
-    else parsed.at(-1)!.push(bytes.subarray(end + 2, end + 2 + length));
-    at = isArray ? end + 2 : end + 4 + length;
-  }
-  return parsed.map(([name, first, ...rest]) =>
+  return decodeCommands(commands).map(([name, first, ...rest]) =>
     textOf(name) === "EVALSHA"
       ? ["EVAL", `${passMemoryCheck}\n${sources.get(textOf(first))}`, ...rest]
       : [

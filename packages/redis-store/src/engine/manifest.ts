@@ -89,7 +89,7 @@ export class Manifest {
 
   /** Runs a command on a key of the manifest's slot. */
   async change(command: string, key: string, ...args: readonly Argument[]): Promise<void> {
-    await this.#commands.send(manifestTag, [command, key, ...args]);
+    await this.#commands.sendToKnown(manifestTag, [command, key, ...args]);
   }
 
   async beat({ memberId, serial, state, lock, batch }: Heartbeat): Promise<StoredRoster> {
@@ -125,7 +125,7 @@ export class Manifest {
   }
 
   async #run(script: Script, args: readonly Argument[]): Promise<Reply> {
-    return (await this.#commands.send(manifestTag, evaluate(script, [this.#keys.manifest], args)))[0]!;
+    return await this.#commands.sendToKnown(manifestTag, evaluate(script, [this.#keys.manifest], args));
   }
 }
 

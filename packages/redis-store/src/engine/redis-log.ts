@@ -31,6 +31,7 @@ const createScript = new Script(`${changeRecords}
 ${prelude}
 if first then return 0 end
 redis.call('HSET', KEYS[1], 'first', 0, 'last', 0, 'log:0', ARGV[1])
+for i = 3, #KEYS do redis.call('HSET', KEYS[i], '.', '') end
 changeRecords(2)
 return 1`);
 
@@ -123,7 +124,7 @@ export class RedisLog {
       manifestTag,
       evaluate(script, [keys.manifest, ...keys.records], args),
     );
-    return reply ?? (await commands.send(manifestTag, evaluate(script, [keys.manifest], args)))[0]!;
+    return reply ?? (await commands.sendToKnown(manifestTag, evaluate(script, [keys.manifest], args)));
   }
 }
 

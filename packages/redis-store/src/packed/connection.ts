@@ -8,14 +8,14 @@ import { needsMigration } from "../migration/preconditions.ts";
 import { resolveServersOptions, type ServersOptions } from "../options.ts";
 import * as queueScripts from "../queue/queue-scripts.ts";
 import { ReportQueue, type ReportQueueOptions } from "../queue/report-queue.ts";
-import { addedCommands } from "../servers/permission-check.ts";
+import { addedCommands, countKeys } from "../servers/permission-check.ts";
 import { openServers } from "../servers/redis-servers.ts";
 import { assertAllowed } from "../servers/required-commands.ts";
 import type { Script } from "../servers/script.ts";
 import { commandsOf } from "../servers/server-commands.ts";
 import { ServerWatch, type ServerWatchDeps } from "../servers/server-watch.ts";
 import type { Servers } from "../servers/servers.ts";
-import { isPrimaryAt } from "../servers/topology-source.ts";
+import { discoverTopology, isPrimaryAt } from "../servers/topology-source.ts";
 import type { WritePolicy } from "../servers/write-guard.ts";
 
 export interface ConnectionDeps extends ServerWatchDeps {
@@ -69,16 +69,20 @@ export async function connect(deps: ConnectionDeps, owner: ConnectionOwner): Pro
       policy,
       topologyRefusal: () => servers.topologyRefusal,
       isPrimary: (address) => isPrimaryAt(address, resolved),
+      discover: () => discoverTopology(resolved),
     },
     deps,
   );
   const { guard } = watch;
   try {
+    const ofCluster = servers.deployment === "cluster" ? [countKeys] : [];
     await Promise.all([
       guard.look(),
       ...servers
         .primaries()
-        .map((one) => assertAllowed(texts, one, addedCommands(`${keys.probe(one.tag)}:none`))),
+        .map((one) =>
+          assertAllowed(texts, one, [...addedCommands(`${keys.probe(one.tag)}:none`), ...ofCluster]),
+        ),
     ]);
     const commands = new BinaryCommands(servers, guard.copies, () => void guard.look());
     const stateKey = `${keys.prefix}:migration:{${manifestTag}}`;

@@ -52,6 +52,7 @@ import { commandsOf } from "../servers/server-commands.ts";
 import type { ServerHealth } from "../servers/server-health.ts";
 import type { Servers } from "../servers/servers.ts";
 import { slotOf } from "../servers/slot.ts";
+import { hasTag } from "../servers/store-marks.ts";
 import { type ResolvedStoreOptions, resolveStoreOptions } from "../store-options.ts";
 import { clocksDiffer, olderThanRetention } from "../write-results.ts";
 import type { Lifetimes } from "./key-expiry.ts";
@@ -421,7 +422,21 @@ export class RedisStore extends RedisEngineStore implements CompleteStore {
     yield* super.exportChunks(partitions);
   }
 
+  /** @throws {StoreError} STORE_UNAVAILABLE also while a replica that could be promoted is down or behind */
   override async deleteSamples(deletion: Deletion): Promise<void> {
+    let contents = this.contents;
+    await this.#usable().watch.deleteOnAllReplicas(
+      (primary) => hasTag(primary, manifestTag),
+      async () => {
+        await this.#delete(deletion);
+        contents = this.contents;
+      },
+    );
+    // This fails if the replicas have confirmed the log of a new primary that lacks the delete.
+    await contents?.peers?.catchUp();
+  }
+
+  async #delete(deletion: Deletion): Promise<void> {
     const { migration, watch } = this.#usable();
     await migration.cover(deletion);
     await super.deleteSamples(deletion);
@@ -450,7 +465,13 @@ export class RedisStore extends RedisEngineStore implements CompleteStore {
       expiry,
       now: this.#deps.now,
       longest: () => this.#longest(),
-      store: this,
+      // Expired samples are deleted again if they return, and must not fill Redis while a replica is away.
+      store: {
+        hosts: (request) => this.hosts(request),
+        pack: (closedBeforeMs) => this.pack(closedBeforeMs),
+        series: (selector) => this.series(selector),
+        deleteSamples: (deletion) => this.#delete(deletion),
+      },
       trim: (beforeMs, seriesBeforeMs) => super.trim(beforeMs, seriesBeforeMs),
       segments: () => this.contents?.segments.all.map(({ info }) => info) ?? [],
     });

@@ -157,9 +157,15 @@ export class Connection {
     }
     use.inFlightBytes += bytes;
     const admit = (owner: ServerAddress): Promise<void> => this.#admit(owner, tags);
+    const stranded = this.#stranded;
+    const moves = {
+      isMoving: () => stranded.hasMoves && tags.some((one) => stranded.isMoving(slotOf(one))),
+      check: () => stranded.checkMoves().then(() => admit(primary.address)),
+      note: (slot: number) => stranded.noteMove(slot),
+    };
     try {
       if (node.checked !== undefined && !areKeyless(commands)) await admit(primary.address);
-      return await this.#pipelines.run(redis, primary.name, commands, { ...options, admit });
+      return await this.#pipelines.run(redis, primary.name, commands, { ...options, admit, moves });
     } catch (error) {
       throw error instanceof ServerError ? error : this.#failed(node, error);
     } finally {

@@ -1,6 +1,7 @@
 import { Cluster, type Redis } from "ioredis";
 import type { ResolvedServersOptions } from "../options.ts";
 import { type Copies, copiesNeeded, copiesOn } from "../servers/copies.ts";
+import { absentCode, guarded } from "../servers/key-guard.ts";
 import { redirectionOf } from "../servers/reply-faults.ts";
 import type { Command } from "../servers/server-commands.ts";
 import { nameOf } from "../servers/server-links.ts";
@@ -20,6 +21,8 @@ export interface PipelineOptions {
 interface RunOptions extends PipelineOptions {
   /** Called before the commands follow MOVED to another server. It rejects if they must not be sent there. */
   readonly admit: (owner: ServerAddress) => Promise<void>;
+  /** The moves of the commands' slots. `check` rejects if a repair may hide their keys. */
+  readonly moves: { isMoving(): boolean; check(): Promise<void>; note(slot: number): void };
 }
 
 /** What a pipeline returned. */
@@ -47,6 +50,7 @@ export class PipelineRunner {
   /**
    * @param server - the name of the primary that `redis` is connected to
    * @param hops - how often these commands have been redirected
+   * @param mayBeAbsent - whether a key that this server lacks is known to be on no other
    */
   async run(
     redis: Redis,
@@ -54,10 +58,12 @@ export class PipelineRunner {
     commands: readonly Command[],
     options: RunOptions,
     hops = 0,
+    mayBeAbsent = false,
   ): Promise<PipelineResult> {
-    const { copies = 1, isBinary = false } = options;
+    const { copies = 1, isBinary = false, moves } = options;
+    const needsGuard = !mayBeAbsent && moves.isMoving();
     const pipeline = redis.pipeline();
-    for (const [name, ...args] of commands) {
+    for (const [name, ...args] of needsGuard ? commands.map((command) => guarded(command)) : commands) {
       if (hops > 0) pipeline.asking();
       pipeline[isBinary ? "callBuffer" : "call"](name, args);
     }
@@ -78,7 +84,10 @@ export class PipelineRunner {
     let copiesMin = confirmed;
     for (const places of redirected.values()) {
       const moved = places.map((i) => commands[i]!);
-      const rest = await this.#follow(redis, own[places.at(-1)!]![0]!, moved, options, hops + 1);
+      const error = own[places.at(-1)!]![0]!;
+      const rest = error.message.startsWith(absentCode)
+        ? await moves.check().then(() => this.run(redis, server, moved, options, hops, true))
+        : await this.#follow(redis, error, moved, options, hops + 1);
       for (const [nth, i] of places.entries()) replies[i] = rest.replies[nth];
       copiesMin = Math.min(copiesMin, rest.copies);
     }
@@ -103,7 +112,7 @@ export class PipelineRunner {
     if (redirection.message.startsWith("MOVED")) {
       client.refreshSlotsCache();
       await options.admit(to);
-    }
+    } else options.moves.note(to.slot);
     const known = nodeAt(client, to);
     // The cluster client does not know a server that is importing its first slot.
     const target = known ?? from.duplicate({ host: to.host, port: to.port }).on("error", () => {});
@@ -128,5 +137,5 @@ export function nodeAt(cluster: Cluster, { host, port }: ServerAddress): Redis |
 }
 
 function isRedirection({ message }: Error): boolean {
-  return /^(?:MOVED|ASK) /.test(message);
+  return /^(?:MOVED|ASK) /.test(message) || message.startsWith(absentCode);
 }

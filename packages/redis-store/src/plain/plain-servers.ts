@@ -71,6 +71,7 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     if (this.deployment === "standalone") this.#keeper.close();
     await this.writes.open();
     await this.reads.open();
+    if (this.deployment === "cluster") this.#stranded.watch(this);
     await this.refreshFacts();
     this.#factsTimer = setInterval(() => void this.refreshFacts(), refreshIntervalMs).unref();
   }

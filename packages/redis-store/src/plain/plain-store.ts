@@ -40,7 +40,7 @@ import { assessServers } from "../servers/redundancy.ts";
 import type { ServerHealth } from "../servers/server-health.ts";
 import { ServerWatch, type ServerWatchDeps } from "../servers/server-watch.ts";
 import type { ServersStatus } from "../servers/servers.ts";
-import { isPrimaryAt } from "../servers/topology-source.ts";
+import { discoverTopology, isPrimaryAt } from "../servers/topology-source.ts";
 import { type AllStoreOptions, resolveStoreOptions } from "../store-options.ts";
 import { type PlainServersOptions, withClientSettings } from "./client-settings.ts";
 import type { PlainContext } from "./context.ts";
@@ -128,6 +128,7 @@ export class PlainRedisStore extends BaseStore implements CompleteStore {
         hashTags,
         policy: options,
         isPrimary: (address) => isPrimaryAt(address, connection),
+        discover: () => discoverTopology(connection),
       },
       deps,
     );
@@ -320,10 +321,15 @@ export class PlainRedisStore extends BaseStore implements CompleteStore {
   /** Rewrites the reports that have matching samples, one by one. */
   async deleteSamples(deletion: Deletion): Promise<void> {
     this.#assertOpen();
-    await this.#guard
-      .whileDeleting(deletion, () => deletePlainSamples(this.#context, this, deletion))
-      .finally(() => this.forgetSeries());
-    await this.#watch.announceDelete();
+    await this.#watch.deleteOnAllReplicas(
+      () => true,
+      async () => {
+        await this.#guard
+          .whileDeleting(deletion, () => deletePlainSamples(this.#context, this, deletion))
+          .finally(() => this.forgetSeries());
+        await this.#watch.announceDelete();
+      },
+    );
   }
 
   /** Runs `PlainCleaner`. @throws {StoreError} STORE_UNAVAILABLE when it is running already, or a server fails */

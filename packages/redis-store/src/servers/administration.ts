@@ -57,7 +57,11 @@ export async function ask<T>(
     const mismatch = isWanted
       ? await tlsMismatchOf(address, connection.tls !== undefined, reasonOf(cause))
       : undefined;
-    throw errorFrom(address, mismatch ?? reasonOf(cause), cause);
+    throw errorFrom(
+      `${login === "sentinel" ? "the sentinel" : "redis"} at ${nameOf(address)}`,
+      mismatch ?? reasonOf(cause),
+      cause,
+    );
   } finally {
     connection.signal?.removeEventListener("abort", hangUp);
     hangUp();
@@ -137,7 +141,7 @@ function redisOptions(
 
 const refusals = /^(?:NOAUTH|NOPERM|WRONGPASS|ERR .*(?:AUTH|password))/i;
 
-function errorFrom(address: ServerAddress, message: string, cause: unknown): ServerError {
+function errorFrom(server: string, message: string, cause: unknown): ServerError {
   const isRefused = refusals.test(message);
   const facts: ServerErrorFacts = {
     fault: isRefused ? "not-permitted" : "disconnected",
@@ -146,5 +150,5 @@ function errorFrom(address: ServerAddress, message: string, cause: unknown): Ser
     retryDelayMs: 500,
   };
   const code = isRefused ? "STORE_UNUSABLE" : "STORE_UNAVAILABLE";
-  return new ServerError(code, `redis at ${nameOf(address)}: ${message}`, facts, { cause });
+  return new ServerError(code, `${server}: ${message}`, facts, { cause });
 }

@@ -1,23 +1,28 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { backoffMs } from "@mon/base/internal";
-import { type CommandUnit, commandUnits } from "../wire/command-units.ts";
+import { decodeCommands, encodeCommands } from "../wire/command-parts.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import type { ServerAddress } from "../wire/link.ts";
 import { type Reply, ReplyError } from "../wire/reply.ts";
 import { copiesNeeded, copiesOn } from "./copies.ts";
+import { absentCode, guarded } from "./key-guard.ts";
 import type { Lane } from "./lane.ts";
 import { redirectionOf, type StateError, stateErrorIn } from "./reply-faults.ts";
 import { waitRemedy } from "./required-commands.ts";
+import type { Script } from "./script.ts";
+import type { Command } from "./server-commands.ts";
 import { ServerError } from "./server-error.ts";
 import type { ServerLinks } from "./server-links.ts";
 import type { SlotBatch, SlotOutcome } from "./servers.ts";
+import type { StrandedSlots } from "./stranded-slots.ts";
 
 /** The dispatcher's access to the topology and the connections. */
 export interface DispatcherDeps {
   /** Returns the server that owns a slot in the known topology, or undefined if none does. */
   readonly ownerOf: (slot: number) => ServerLinks | undefined;
-  /** Returns an error if no command may be sent for the keys of a slot. */
-  readonly refusalOf: (slot: number) => ServerError | undefined;
+  readonly isCluster: boolean;
+  readonly stranded: StrandedSlots;
+  readonly scripts: readonly Script[];
   /** Returns the links to a server that a redirection named, and creates them if necessary. */
   readonly serverAt: (address: ServerAddress) => ServerLinks;
   /** Called when a server replies with MOVED. */
@@ -44,15 +49,18 @@ interface Group {
   readonly indices: number[];
 }
 
-/** A unit that still has to be executed, and the server to send it to. */
+/** A command that still has to be executed, and the server to send it to. */
 interface Pending {
-  readonly unit: CommandUnit;
+  /** Its place in the batch. */
+  readonly index: number;
   readonly server: ServerLinks;
   readonly isAsking: boolean;
   readonly mustLoad: boolean;
+  /** Whether a key that this server lacks is known to be on no other. */
+  readonly mayBeAbsent: boolean;
 }
 
-const asking = new CommandWriter().begin(1).text("ASKING").take();
+const signsOfMove: readonly string[] = ["ASK", "TRYAGAIN", absentCode];
 
 /** The range of the exponential backoff before a batch is resent while its slot is migrating. */
 const tryAgainDelayMsMin = 5;
@@ -73,7 +81,7 @@ export class Dispatcher {
     const outcomes = new Array<SlotOutcome>(batches.length);
     const groups = new Map<Lane, Group>();
     for (const [i, { slot, isKeyless }] of batches.entries()) {
-      const error = isKeyless ? undefined : this.#deps.refusalOf(slot);
+      const error = isKeyless ? undefined : this.#deps.stranded.refusalOf(slot);
       if (error !== undefined) {
         outcomes[i] = { error };
         continue;
@@ -102,7 +110,13 @@ export class Dispatcher {
     const copies = copiesOf(members, server);
     let count = copies > 1 ? 1 : 0;
     for (const batch of members) count += batch.count;
-    const commands = joined(members, copies > 1 ? this.#waitFor(copies) : undefined);
+    const { scripts } = this.#deps;
+    const sent = members.map((batch) =>
+      this.#needsGuard(batch)
+        ? { commands: encodeCommands(commandsIn(batch).map((command) => guarded(command, scripts))) }
+        : batch,
+    );
+    const commands = joined(sent, copies > 1 ? this.#waitFor(copies) : undefined);
     let exchange: Awaited<ReturnType<ServerLinks["exchange"]>>;
     try {
       const isTransient = members.every((batch) => batch.isTransient === true);
@@ -138,6 +152,10 @@ export class Dispatcher {
       );
     }
     await Promise.all(unfinished);
+  }
+
+  #needsGuard({ slot, expectsKeys = false }: SlotBatch): boolean {
+    return this.#deps.isCluster && (expectsKeys || this.#deps.stranded.isMoving(slot));
   }
 
   /** @param awaited - the copies that WAIT has asked for. A replica that has come into sync since then is not needed. */
@@ -176,7 +194,7 @@ export class Dispatcher {
   }
 
   /**
-   * Completes a batch that the server did not fully execute. Only the units that failed are resent. If a unit that succeeded on
+   * Completes a batch that the server did not fully execute. Only the commands that failed are resent. If one that succeeded on
    * the old server of a migrating slot were resent, it would create its key on the new server too, and the migration of that key
    * would conflict.
    */
@@ -189,53 +207,62 @@ export class Dispatcher {
   ): Promise<SlotOutcome> {
     const replies = [...firstReplies];
     const { slot } = batch;
-    const units = commandUnits(batch.commands);
-    const reached = new Map(units.map((unit) => [unit, firstReached]));
+    const { stranded } = this.#deps;
+    const commands = commandsIn(batch);
+    const reached = commands.map(() => firstReached);
     let last = firstError;
-    let sent: readonly Pending[] = units.map((unit) => ({
-      unit,
+    let sent: readonly Pending[] = commands.map((_, index) => ({
+      index,
       server: firstServer,
       isAsking: false,
       mustLoad: false,
+      mayBeAbsent: false,
     }));
     for (let round = 0; ; round++) {
       const next: Pending[] = [];
       let mustWait = false;
-      for (const { unit, server, isAsking } of sent) {
-        const found = stateErrorIn(replies, unit.first, unit.first + unit.count);
-        if (found === undefined || (batch.acceptsSplit && found.error.code === "TRYAGAIN")) continue;
+      let mustCheck = false;
+      for (const pending of sent) {
+        const { index, server } = pending;
+        const found = stateErrorIn(replies, index, index + 1);
+        if (found === undefined) continue;
+        const { code } = found.error;
+        if (signsOfMove.includes(code)) stranded.noteMove(slot);
+        if (batch.acceptsSplit && code === "TRYAGAIN") continue;
         last = found;
         if (found.fault.fault === "read-only") this.#deps.onDemoted(server);
         if (found.fault.isStale) this.#deps.onStale();
         const { treatment } = found.fault;
-        if (treatment !== "follow" && treatment !== "reload")
-          return { error: refusal(server, found, units.length > 1) };
-        if (treatment === "reload") {
-          next.push({ unit, server, isAsking, mustLoad: true });
+        if (treatment === "refuse") return { error: refusal(server, found, commands.length > 1) };
+        if (treatment !== "follow") {
+          mustCheck ||= treatment === "check";
+          next.push({ ...pending, mustLoad: treatment === "reload", mayBeAbsent: treatment === "check" });
           continue;
         }
-        mustWait ||= found.error.code === "TRYAGAIN" || round > 1;
+        mustWait ||= code === "TRYAGAIN" || round > 1;
         const target = this.#targetOf(found.error, slot, server);
         // No server has the slot at the moment: ask for the topology again.
         if (target === undefined) mustWait = true;
-        next.push({ unit, server, isAsking, mustLoad: false, ...target });
+        next.push({ ...pending, mustLoad: false, mayBeAbsent: false, ...target });
       }
-      if (next.length === 0)
-        return this.#answer(batch, replies, fewest([...reached.values()]), 0, sent[0]!.server);
+      if (next.length === 0) return this.#answer(batch, replies, fewest(reached), 0, sent[0]!.server);
       if (round >= this.#options.redirectionsMax) {
         const error = refusal(sent[0]!.server, last, true);
-        return { error: ["TRYAGAIN", "ASK"].includes(last.error.code) ? duringMove(error, slot) : error };
+        return {
+          error: signsOfMove.includes(last.error.code) ? duringMove(error, slot) : error,
+        };
       }
       if (mustWait) await delay(backoffMs(round, tryAgainDelayMsMin, tryAgainDelayMsMax));
+      if (mustCheck) await stranded.checkMoves();
       for (const group of byServer(next)) {
-        const error = await this.#resend(group, batch, replies, reached);
+        const error = await this.#resend(group, batch, commands, replies, reached);
         if (error !== undefined) return { error: group[0]!.isAsking ? duringMove(error, slot) : error };
       }
       sent = next;
     }
   }
 
-  /** Returns the server to which a redirected unit must be sent. */
+  /** Returns the server to which a redirected command must be sent. */
   #targetOf(
     error: ReplyError,
     slot: number,
@@ -251,41 +278,41 @@ export class Dispatcher {
     return owner === undefined ? undefined : { server: owner, isAsking: false };
   }
 
-  /** Sends units to one server, and stores their replies at the units' positions in `replies`. */
+  /** Sends some commands of a batch to one server, and stores their replies and copies at their places. */
   async #resend(
     group: readonly Pending[],
-    { commands, slot, copies: wanted }: SlotBatch,
+    batch: SlotBatch,
+    commands: readonly Command[],
     replies: Reply[],
-    reached: Map<CommandUnit, number | ReplyError>,
+    reached: (number | ReplyError)[],
   ): Promise<ServerError | undefined> {
     const [{ server, isAsking, mustLoad }] = group as [Pending, ...Pending[]];
+    const { slot, copies: wanted } = batch;
     const lane = server.laneOf(slot);
     await lane.attempt;
-    const refused = this.#deps.refusalOf(slot);
+    const { stranded, scripts } = this.#deps;
+    const refused = stranded.refusalOf(slot);
     if (refused !== undefined) return refused.inDoubt();
     const copies = copiesOn(server.name, wanted);
-    const parts: { commands: Uint8Array }[] = [];
-    let count = 0;
-    for (const { unit } of group) {
-      if (isAsking) parts.push({ commands: asking });
-      parts.push({ commands: commands.subarray(unit.start, unit.end) });
-      count += unit.count + (isAsking ? 1 : 0);
-    }
+    const sent = group.flatMap(({ index, mayBeAbsent }): Command[] => {
+      const needsGuard = !mayBeAbsent && (isAsking || this.#needsGuard(batch));
+      const command = needsGuard ? guarded(commands[index]!, scripts) : commands[index]!;
+      return isAsking ? [["ASKING"], command] : [command];
+    });
     try {
       if (mustLoad) await this.#deps.loadScripts(server, lane);
       const wait = copies > 1 ? this.#waitFor(copies) : undefined;
-      const exchange = await server.exchange(lane, joined(parts, wait), count + (wait === undefined ? 0 : 1));
-      let at = 0;
-      for (const { unit } of group) {
-        if (isAsking) at++;
-        for (let i = 0; i < unit.count; i++) replies[unit.first + i] = exchange.replies[at++]!;
+      const bytes = joined([{ commands: encodeCommands(sent) }], wait);
+      const exchange = await server.exchange(lane, bytes, sent.length + (wait === undefined ? 0 : 1));
+      const copiesNow = wait === undefined ? 1 : copiesFrom(exchange.replies.at(-1)!);
+      for (const [nth, { index }] of group.entries()) {
+        replies[index] = exchange.replies[isAsking ? 2 * nth + 1 : nth]!;
+        reached[index] = copiesNow;
       }
-      const copiesNow = wait === undefined ? 1 : copiesFrom(exchange.replies[at]!);
-      for (const { unit } of group) reached.set(unit, copiesNow);
       return undefined;
     } catch (error) {
       this.#deps.onStale();
-      // `exchange` throws only ServerError. Other units of the batch may already have been executed.
+      // `exchange` throws only ServerError. Other commands of the batch may already have been executed.
       return (error as ServerError).inDoubt();
     }
   }
@@ -311,7 +338,7 @@ function copiesFrom(reply: Reply): number | ReplyError {
   return reply instanceof ReplyError ? reply : new ReplyError("ERR expected a number of replicas from WAIT");
 }
 
-/** Returns the lowest number of copies that any unit reached, or the first error from WAIT. */
+/** Returns the lowest number of copies that any command reached, or the first error from WAIT. */
 function fewest(reached: readonly (number | ReplyError)[]): number | ReplyError {
   const numbers: number[] = [];
   for (const copies of reached) {
@@ -344,15 +371,12 @@ function joined(
   return whole;
 }
 
-function byServer(pending: readonly Pending[]): readonly (readonly Pending[])[] {
-  const groups = new Map<string, Pending[]>();
-  for (const one of pending) {
-    const key = `${one.server.name} ${one.isAsking} ${one.mustLoad}`;
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [one]);
-    else group.push(one);
-  }
-  return [...groups.values()];
+function byServer(pending: readonly Pending[]): Iterable<readonly Pending[]> {
+  return Map.groupBy(pending, (one) => `${one.server.name} ${one.isAsking} ${one.mustLoad}`).values();
+}
+
+function commandsIn({ commands }: SlotBatch): Command[] {
+  return decodeCommands(commands).map(([name, ...args]) => [String(name), ...args]);
 }
 
 /** Returns the error for a command that the server refused because of its state. Other commands may have been executed. */
@@ -363,7 +387,7 @@ function refusal(server: ServerLinks, { error, fault }: StateError, isInDoubt: b
 
 /** Adds to an error that its slot is migrating. Redis leaves a slot in that state when a reshard is interrupted. */
 function duringMove(error: ServerError, slot: number): ServerError {
-  const move = `slot ${slot} is being moved: if that was interrupted, stop the brokers and run redis-cli --cluster fix`;
+  const move = `slot ${slot} is being moved: if that was interrupted, run redis-cli --cluster fix`;
   return new ServerError(error.code, `${error.message} (${move})`, error, { cause: error });
 }
 

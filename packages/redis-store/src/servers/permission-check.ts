@@ -11,6 +11,9 @@ export function addedCommands(key: string): Command[] {
   ];
 }
 
+/** In a cluster, the packed layout also needs this command, which finds the keys that an interrupted reshard has left behind. */
+export const countKeys: Command = ["CLUSTER", "COUNTKEYSINSLOT", 0];
+
 /**
  * Returns a script that fails if the ACL forbids commands without which a layout cannot store a report, and names them. Servers before
  * Redis 7 cannot tell without running them.
@@ -22,7 +25,10 @@ export function permissionCheck(layout: RedisLayout, key: string): string {
   const calls = [...writes, ...(layout === "packed" ? addedCommands("") : [])].map(
     ([name, , ...args]) => `{'${name}', ${key}, ${args.map((arg) => `'${arg}'`).join(", ")}}`,
   );
+  const ofCluster = `if redis.acl_check_cmd and not redis.acl_check_cmd('${countKeys.join("', '")}')
+  and string.find(redis.call('INFO', 'cluster'), 'cluster_enabled:1') then denied[1] = 'CLUSTER COUNTKEYSINSLOT' end`;
   return `local denied = {}
+${layout === "packed" ? ofCluster : ""}
 for _, call in ipairs({${calls.join(", ")}}) do
   if redis.acl_check_cmd and not redis.acl_check_cmd(unpack(call)) then denied[#denied + 1] = call[1] end
 end

@@ -11,6 +11,7 @@ import { demotedReason, infoFrom, isReplica, replicaProblem } from "./inspection
 import { readPrimaryFacts } from "./primary-facts.ts";
 import { ReplicaReader } from "./replica-reader.ts";
 import type { Script } from "./script.ts";
+import { commandsOf } from "./server-commands.ts";
 import { ServerError } from "./server-error.ts";
 import { nameOf, ServerLinks } from "./server-links.ts";
 import {
@@ -113,7 +114,9 @@ class RedisServers implements Servers {
       onChanged: () => this.#changed(),
     });
     const deps = {
-      refusalOf: (slot: number) => this.#stranded.refusalOf(slot),
+      isCluster: this.deployment === "cluster",
+      stranded: this.#stranded,
+      scripts,
       onMoved: (slot: number, address: ServerAddress) => this.#move(slot, address),
       onStale: hint,
       onDemoted: ({ name }: ServerLinks) => {
@@ -151,6 +154,7 @@ class RedisServers implements Servers {
     await Promise.all(
       Array.from([...this.#writeLinks.values(), ...this.#readLinks.values()], (links) => links.ready()),
     );
+    if (this.deployment === "cluster") this.#stranded.watch(commandsOf(this));
     await this.refreshFacts();
     this.#factsTimer = setInterval(() => {
       // After a failure, the previous facts stay in use until the next refresh.

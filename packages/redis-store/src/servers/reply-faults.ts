@@ -1,4 +1,5 @@
 import { type Reply, ReplyError } from "../wire/reply.ts";
+import { absentCode } from "./key-guard.ts";
 import type { ServerFault } from "./server-error.ts";
 
 /** What to do about an error reply. */
@@ -7,6 +8,8 @@ export type Treatment =
   | "follow"
   /** The command was not executed. Load the scripts and resend it. */
   | "reload"
+  /** The command was not executed, because its slot is moving and a key is missing. Check that no repair hides the key, and resend it. */
+  | "check"
   /** The server cannot execute the command in its current state. Return the error to the caller. */
   | "refuse";
 
@@ -32,6 +35,7 @@ const faults: ReadonlyMap<string, ReplyFault> = new Map([
   // The slot is migrating: the server no longer has the key (ASK), or has only some of the keys (TRYAGAIN).
   row("ASK", "follow", "unserved", { retryDelayMs: 100 }),
   row("TRYAGAIN", "follow", "unserved", { retryDelayMs: 100 }),
+  row(absentCode, "check", "unserved", { retryDelayMs: 100 }),
   row("NOSCRIPT", "reload", "unexpected", { retryDelayMs: 100 }),
   row("CLUSTERDOWN", "refuse", "unserved", { retryDelayMs: 500, isStale: true }),
   row("READONLY", "refuse", "read-only", { retryDelayMs: 250, isStale: true }),
@@ -61,14 +65,11 @@ function row(
 /**
  * Classifies an error reply. Returns undefined if the error concerns the command, not the server's state.
  *
- * Two replies wrap the real error. Before Redis 7, an error within a script is wrapped in ERR. EXECABORT wraps a condition that
- * arose after the transaction began, such as OOM.
+ * Before Redis 7, an error within a script is wrapped in ERR.
  */
 export function faultOf(error: ReplyError): ReplyFault | undefined {
-  if (error.code !== "ERR" && error.code !== "EXECABORT") return faults.get(error.code);
-  const quoted = /^(?:ERR Error running script .*?|EXECABORT .*? because of): -?([A-Z]+) /.exec(
-    error.message,
-  )?.[1];
+  if (error.code !== "ERR") return faults.get(error.code);
+  const quoted = /^ERR Error running script .*?: -?([A-Z]+) /.exec(error.message)?.[1];
   return quoted === undefined ? undefined : faults.get(quoted);
 }
 
@@ -78,20 +79,15 @@ export interface StateError {
   readonly fault: ReplyFault;
 }
 
-/** Returns the first error about the server's state in `replies[from..to)`. It also searches the results of transactions. */
+/** Returns the first error about the server's state in `replies[from..to)`. */
 export function stateErrorIn(replies: readonly Reply[], from: number, to: number): StateError | undefined {
   for (let i = from; i < to; i++) {
-    const reply = replies[i]!;
-    if (typeof reply !== "object" || reply === null || reply instanceof Uint8Array) continue;
-    const found = reply instanceof ReplyError ? stateError(reply) : stateErrorIn(reply, 0, reply.length);
-    if (found !== undefined) return found;
+    const error = replies[i];
+    if (!(error instanceof ReplyError)) continue;
+    const fault = faultOf(error);
+    if (fault !== undefined) return { error, fault };
   }
   return undefined;
-}
-
-function stateError(error: ReplyError): StateError | undefined {
-  const fault = faultOf(error);
-  return fault === undefined ? undefined : { error, fault };
 }
 
 /** Parses a MOVED or ASK reply. Returns undefined for any other reply. */

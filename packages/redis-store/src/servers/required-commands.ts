@@ -44,8 +44,9 @@ export async function assertAllowed(
   probes: readonly Command[],
 ): Promise<void> {
   const outcomes = await Promise.allSettled(probes.map((probe) => servers.read(tag, [probe])));
-  const names = probes.flatMap(([name], i) => {
+  const names = probes.flatMap(([command, subcommand], i) => {
     const outcome = outcomes[i]!;
+    const name = command === "CLUSTER" ? `${command}|${subcommand}` : command;
     return outcome.status === "rejected" && isBlocked(outcome.reason) ? name : [];
   });
   if (names.length === 0) return;
@@ -122,17 +123,14 @@ function requirementsOf(
   ];
   const remedy = "the packed layout requires them, so allow them or set store.redis.layout to plain";
   if (layout === "packed")
-    requirements.push(
-      {
-        name: "SCRIPT LOAD or EVALSHA",
-        commands: [
-          ["SCRIPT", "LOAD", packedScript.source],
-          ["EVALSHA", packedScript.sha, 1, key],
-        ],
-        remedy,
-      },
-      { name: "MULTI or EXEC", commands: [["MULTI"], ["EXISTS", key], ["EXEC"]], remedy },
-    );
+    requirements.push({
+      name: "SCRIPT LOAD or EVALSHA",
+      commands: [
+        ["SCRIPT", "LOAD", packedScript.source],
+        ["EVALSHA", packedScript.sha, 1, key],
+      ],
+      remedy,
+    });
   if (copiesOn(server, copies) > 1)
     requirements.push({
       name: "WAIT",

@@ -1,4 +1,4 @@
-import { CommandWriter } from "../wire/command-writer.ts";
+import { encodeCommands } from "../wire/command-parts.ts";
 import { type Reply, ReplyError } from "../wire/reply.ts";
 import type { Copies } from "./copies.ts";
 import { ServerError } from "./server-error.ts";
@@ -42,14 +42,9 @@ export function commandsOf(servers: Servers, copies: Copies = 1): ServerCommands
 
 /** Encodes commands for the slot of a tag. */
 export function batchOf(tag: string, commands: readonly Command[]): SlotBatch {
-  const writer = new CommandWriter();
-  for (const command of commands) {
-    writer.begin(command.length);
-    for (const part of command) writer.bytes(Buffer.isBuffer(part) ? part : Buffer.from(String(part)));
-  }
   return {
     slot: slotOf(tag),
-    commands: writer.take(),
+    commands: encodeCommands(commands),
     count: commands.length,
     isKeyless: areKeyless(commands),
   };
@@ -57,7 +52,7 @@ export function batchOf(tag: string, commands: readonly Command[]): SlotBatch {
 
 /** Whether commands only ask a server about itself. */
 export function areKeyless(commands: readonly Command[]): boolean {
-  return commands.every(([name]) => name === "INFO");
+  return commands.every(([name]) => name === "INFO" || name === "CLUSTER");
 }
 
 /** Decodes the replies of the first outcome. @throws {ServerError} if it, or any of its commands, has failed */

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { Fragment, StoreStats, TimeRange, WriteFate } from "@mon/store";
 import { allTime, type Loss, lossId } from "@mon/store/internal";
 import type { KeySpace } from "../keys/key-space.ts";
+import { type DeleteCopiesDeps, onAllReplicas } from "./delete-copies.ts";
 import { Evictions } from "./evictions.ts";
 import type { ProbedStore } from "./required-commands.ts";
 import { assertRequiredCommands } from "./required-commands.ts";
@@ -51,7 +52,7 @@ export interface ServerWatchDeps {
 }
 
 /** The store that is watched. */
-export interface WatchedStore extends Pick<WriteGuardDeps, "isPrimary"> {
+export interface WatchedStore extends Pick<WriteGuardDeps, "isPrimary">, Pick<DeleteCopiesDeps, "discover"> {
   readonly servers: ServerCommands;
   readonly keys: Pick<KeySpace, "mark" | "written" | "gaps" | "probe">;
   readonly layout: RedisLayout;
@@ -224,6 +225,16 @@ export class ServerWatch {
     // A check that was already running may not have known the cluster's name.
     await this.#marks.look();
     await this.#marks.look();
+  }
+
+  /** Runs a delete, and waits until all replicas of some primaries have it. @throws {StoreError} as {@link onAllReplicas} does */
+  deleteOnAllReplicas(
+    isAffected: DeleteCopiesDeps["isAffected"],
+    remove: () => Promise<void>,
+  ): Promise<void> {
+    // A service that hides its replicas or their offsets needs this setting.
+    if (this.#store.policy.copies === 1) return remove();
+    return onAllReplicas({ ...this.#store, isAffected }, remove);
   }
 
   /** Tells the other processes of a delete, unless a cluster does that. It may take 12 s. @throws {StoreError} STORE_UNAVAILABLE */

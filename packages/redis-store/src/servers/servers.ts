@@ -10,15 +10,14 @@ export const slotCount = 16_384;
 /**
  * Commands on keys of one slot, which are sent together and in order on one link.
  *
- * A unit is a single command, or a transaction from MULTI to EXEC. Units must be idempotent, because a unit is resent after a
- * lost connection or a redirection. A unit must not depend on earlier units of its batch, because a redirected unit runs after
- * those that the first server accepted.
+ * Commands must be idempotent, because they are resent after a lost connection. A command must not depend on earlier ones of its batch,
+ * because a redirected command runs after those that the first server accepted. Transactions are not supported.
  */
 export interface SlotBatch {
   readonly slot: number;
   /** Encoded commands, possibly a view of a larger buffer. They must not be modified until the promise has settled. */
   readonly commands: Uint8Array;
-  /** The number of commands, including MULTI and EXEC; at least 1. */
+  /** The number of commands; at least 1. */
   readonly count: number;
   /** The number of servers, primary included, that must have the write. Default 1, which does not wait for replicas. */
   readonly copies?: Copies;
@@ -26,6 +25,8 @@ export interface SlotBatch {
   readonly isTransient?: boolean;
   /** Set when the caller can do without a command whose keys are on two servers, because their slot is moving. It gets TRYAGAIN as a reply. */
   readonly acceptsSplit?: boolean;
+  /** Set when the keys nearly always exist. In a cluster, a missing one is then looked for even if its slot is not known to be moving. */
+  readonly expectsKeys?: boolean;
   /** Set when the commands have no keys, so that the slot only selects a primary. They are sent even if the slot is stranded. */
   readonly isKeyless?: boolean;
 }

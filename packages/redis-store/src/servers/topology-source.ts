@@ -34,6 +34,13 @@ export function createTopologySource(options: Options, onHint: () => void): Topo
   return { ...finderOf(options, onHint), isPrimary: (address) => isPrimaryAt(address, options) };
 }
 
+/** Reads the topology once. @throws {ServerError} as {@link TopologySource.discover} does */
+export function discoverTopology(options: Options): Promise<Topology> {
+  const { endpoint } = options;
+  if (endpoint.deployment !== "sentinel") return finderOf(options, () => {}).discover();
+  return newestOf(endpoint.sentinels, (address) => sentinelTopology(address, endpoint.masterName, options));
+}
+
 /** Asks a server directly whether it is a primary. Returns false if it does not respond. */
 export function isPrimaryAt(address: ServerAddress, connection: Connection): Promise<boolean> {
   return ask(address, "server", connection, (redis) => redis.info("replication")).then(
@@ -70,7 +77,7 @@ function sentinelFinder(
 ): Finder {
   const watch = new SentinelWatch(sentinels, masterName, options, onHint);
   return {
-    discover: () => newestOf(sentinels, (address) => sentinelTopology(address, masterName, options)),
+    discover: () => discoverTopology(options),
     close: () => watch.close(),
   };
 }
@@ -108,12 +115,11 @@ async function sentinelTopology(
       facts,
     );
   }
-  const online = replicas
-    .filter(({ flags = "" }) => !/down|disconnected/.test(flags))
-    .map(addressFrom)
-    .filter((address) => nameOf(address) !== nameOf(primary));
+  const others = replicas.filter((one) => nameOf(addressFrom(one)) !== nameOf(primary));
+  const online = others.filter(({ flags = "" }) => !/down|disconnected/.test(flags));
+  const absent = others.filter((one) => !online.includes(one) && one["slave-priority"] !== "0");
   const epoch = Number(master["config-epoch"] ?? 0);
-  return singleShard(primary, online, { epoch, isAgreed });
+  return singleShard(primary, online.map(addressFrom), { epoch, isAgreed }, absent.map(addressFrom));
 }
 
 function clusterFinder(seeds: readonly ServerAddress[], options: Options): Finder {

@@ -4,10 +4,16 @@ import { slotCount } from "./servers.ts";
 /** A range of slots, both ends included. */
 export type SlotRange = readonly [first: number, last: number];
 
+export function hasSlot(ranges: readonly SlotRange[], slot: number): boolean {
+  return ranges.some(([first, last]) => first <= slot && slot <= last);
+}
+
 /** A primary with its slots and replicas. */
 export interface Shard {
   readonly primary: ServerAddress;
   readonly replicas: readonly ServerAddress[];
+  /** The replicas that are down, and could be promoted when they are back. */
+  readonly absentReplicas?: readonly ServerAddress[];
   readonly slots: readonly SlotRange[];
   /** Increases with each promotion. The same address with another epoch has been a replica in between. */
   readonly epoch: number;
@@ -30,8 +36,16 @@ export function singleShard(
   primary: ServerAddress,
   replicas: readonly ServerAddress[],
   { epoch, isAgreed }: Pick<Topology, "epoch" | "isAgreed">,
+  absentReplicas: readonly ServerAddress[] = [],
 ): Topology {
-  return { shards: [{ primary, replicas, slots: allSlots, epoch }], epoch, isAgreed };
+  const shard = {
+    primary,
+    replicas,
+    ...(absentReplicas.length > 0 && { absentReplicas }),
+    slots: allSlots,
+    epoch,
+  };
+  return { shards: [shard], epoch, isAgreed };
 }
 
 /**
@@ -66,13 +80,17 @@ export function shardsFromNodes(
   const shards: Shard[] = [];
   for (const node of nodes) {
     if (!node.flags.has("master") || node.slots.length === 0 || node.address === undefined) continue;
-    const replicas = nodes.filter(
-      ({ primaryId, flags, isLinked }) =>
-        primaryId === node.id && isLinked && !flags.has("fail") && !flags.has("fail?"),
+    const all = nodes.filter(({ primaryId }) => primaryId === node.id);
+    const replicas = all.filter(
+      ({ flags, isLinked }) => isLinked && !flags.has("fail") && !flags.has("fail?"),
     );
+    const absentReplicas = all
+      .filter((one) => !replicas.includes(one) && !one.flags.has("nofailover"))
+      .flatMap(({ address }) => address ?? []);
     shards.push({
       primary: node.address,
       replicas: replicas.flatMap(({ address }) => address ?? []),
+      ...(absentReplicas.length > 0 && { absentReplicas }),
       slots: node.slots,
       epoch: node.epoch,
     });

@@ -12,14 +12,14 @@ export const keptMs = 120_000;
 const processes = new WeakMap<BinaryCommands, EngineProcess>();
 let starting: EngineProcess | undefined;
 
-for (const method of ["send", "sendUnlessSplit", "read", "readUnlessSplit"] as const) {
+for (const method of ["send", "sendToKnown", "sendUnlessSplit", "read", "readUnlessSplit"] as const) {
   const original: (tag: string, command: BinaryCommand) => Promise<unknown> =
     BinaryCommands.prototype[method];
   async function held(this: BinaryCommands, ...args: Parameters<typeof original>): Promise<unknown> {
     if (starting !== undefined && !processes.has(this)) processes.set(this, starting);
     const pause = processes.get(this)?.pass(method.startsWith("send") && args[0]);
     if (pause !== undefined) await pause;
-    const cut = method === "send" ? processes.get(this)?.takeCut(args[0]) : undefined;
+    const cut = ["send", "sendToKnown"].includes(method) ? processes.get(this)?.takeCut(args[0]) : undefined;
     if (cut === undefined) return await original.apply(this, args);
     if (cut.isExecuted) await original.apply(this, args);
     throw new StoreError("STORE_UNAVAILABLE", "the link was cut");
