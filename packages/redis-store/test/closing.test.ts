@@ -47,7 +47,6 @@ test("closed links leave no socket open that was being made ready", async () => 
         const { commands, count } = encoded("SCRIPT LOAD x");
         await link.send(commands, count);
       },
-      nextIncarnation: () => 1,
       random: Math.random,
       onOpened: () => {},
       onFailed: () => {},

@@ -8,17 +8,7 @@ import { Script } from "../src/servers/script.ts";
 import { commandsOf } from "../src/servers/server-commands.ts";
 import { slotOf } from "../src/servers/slot.ts";
 import { StoreMarks } from "../src/servers/store-marks.ts";
-import {
-  admin,
-  batch,
-  encoded,
-  open,
-  optionsOf,
-  persist,
-  send,
-  serverAt,
-  textOf,
-} from "./support/servers.ts";
+import { admin, batch, open, optionsOf, persist, send, serverAt, textOf } from "./support/servers.ts";
 import { Migration, migrationOf } from "./support/slot-migration.ts";
 
 let deployment: RedisDeployment;
@@ -48,9 +38,6 @@ test("every slot's tag leads to it, as the cluster reckons", async () => {
   expect(primaries).toHaveLength(3);
   for (const { tag, slots, address } of primaries) {
     expect(await admin(serverAt(deployment, address), "CLUSTER", "KEYSLOT", `x:{${tag}}`)).toBe(slots[0]![0]);
-    const { commands, count } = encoded(`SET x:{${tag}} 1`);
-    const primary = primaries.find((one) => one.tag === tag);
-    expect(await primary?.call(commands, count)).toEqual(["OK"]);
   }
   for (const tag of ["web-1", "a.b_c", "123456789", "x"])
     expect(await admin(deployment.servers[0]!, "CLUSTER", "KEYSLOT", `monitor:metrics:{${tag}}:1`)).toBe(
@@ -65,7 +52,6 @@ test("batches for all primaries go out at once and come back in order", async ()
     tags.map((tag) => batch(tag, `SET k:{${tag}} ${tag}`, `GET k:{${tag}}`)),
   );
   expect(outcomes.map((outcome) => outcome.error ?? textOf(outcome.replies[1]!))).toEqual(tags);
-  expect(new Set(outcomes.map((outcome) => outcome.error ?? outcome.incarnation)).size).toBe(3);
 });
 
 test("every primary gets a mark of the same store, which goes where its slot goes (R27)", async () => {
@@ -133,7 +119,6 @@ test("ASK: what has left the slot's old server is done at the new one, the rest 
   expect(outcome).toMatchObject({
     replies: [2, 2, 4, bytesOf("2")],
     copies: 2,
-    incarnation: 0,
   });
   // No key exists on both servers, so the migration can finish.
   await migration.finish();
@@ -143,19 +128,17 @@ test("ASK: what has left the slot's old server is done at the new one, the rest 
 });
 
 test("MOVED: the batch is done at the slot's new server, the next goes there at once", async () => {
-  const { servers, slot, migration } = await openWithMigration("moved");
-  const before = await send(servers, "moved", ["SET x:{moved} 1"]);
-  expect(before.error ?? before.incarnation).toBe(servers.incarnation(slot));
+  const { servers, migration } = await openWithMigration("moved");
+  await send(servers, "moved", ["SET x:{moved} 1"]);
   await migration.begin();
   await migration.finish();
   expect(await send(servers, "moved", ["INCR x:{moved}", "INCR x:{moved}"], { copies: 2 })).toMatchObject({
     replies: [2, 3],
     copies: 2,
-    incarnation: 0,
   });
-  const after = await send(servers, "moved", ["INCR x:{moved}"]);
-  expect(after).toMatchObject({ replies: [4], incarnation: servers.incarnation(slot) });
-  expect(servers.incarnation(slot)).not.toBe(before.error ?? before.incarnation);
+  await admin(migration.source, "CONFIG", "RESETSTAT");
+  expect(await send(servers, "moved", ["INCR x:{moved}"])).toMatchObject({ replies: [4] });
+  expect(textOf(await admin(migration.source, "INFO", "commandstats"))).not.toContain("cmdstat_incr:");
 });
 
 test("TRYAGAIN: a command on keys on both sides waits until the slot is whole again", async () => {
@@ -249,9 +232,8 @@ test("CLUSTERDOWN: a slot without a server is refused, and found again", async (
 
 test("SIGKILL of a primary: writers go on at its replica, and nothing with two copies is lost (P3)", async () => {
   const servers = await open(deployment);
-  const { address, tag, slots } = servers.primaries()[0]!;
+  const { address, tag } = servers.primaries()[0]!;
   const other = servers.primaries()[1]!;
-  const before = servers.incarnation(slots[0]![0]);
   const acknowledged: string[] = [];
   let isDead = false;
   const writing = (async () => {
@@ -267,7 +249,6 @@ test("SIGKILL of a primary: writers go on at its replica, and nothing with two c
   await writing;
   expect(await send(servers, other.tag, [`SET x:{${other.tag}} 1`])).toMatchObject({ replies: ["OK"] });
   await persist(servers, tag, [`SET last:{${tag}} 1`]);
-  expect(servers.incarnation(slots[0]![0])).toBeGreaterThan(before);
   expect(await send(servers, tag, [`EXISTS ${acknowledged.join(" ")}`])).toMatchObject({
     replies: [acknowledged.length],
   });

@@ -90,7 +90,7 @@ test("a password is no obstacle where servers and sentinels ask for none yet", a
 
 test("a master name that sentinels do not know, and servers that do not answer, are errors", async () => {
   await expect(openServers({ sentinels: sentinel.addresses, masterName: "other" })).rejects.toThrow(
-    /No such master/,
+    /^the sentinel at .*No such master/,
   );
   await expect(openServers({ url: "redis://127.0.0.1:1" })).rejects.toMatchObject({
     code: "STORE_UNAVAILABLE",

@@ -185,13 +185,12 @@ describe("a queue of reports", () => {
   it("leaves half of its room to hosts whose servers are there", async () => {
     const servers = await open(deployment, {}, { scripts: Object.values(scripts) });
     const [gone, there] = reports(2, 1);
-    const incarnation = (slot: number): number =>
-      slot === slotOf(gone!.hostId) ? 0 : servers.incarnation(slot);
+    const isConnected = (slot: number): boolean => slot !== slotOf(gone!.hostId) && servers.isConnected(slot);
     const queue = new ReportQueue(
       {
         servers: new Proxy(servers, {
           get: (target, name) =>
-            name === "incarnation" ? incarnation : Reflect.get(target, name).bind(target),
+            name === "isConnected" ? isConnected : Reflect.get(target, name).bind(target),
         }),
         keys: new KeySpace("q"),
         consumer: "half",

@@ -10,7 +10,7 @@ import { Relay } from "../../../tools/harness/redis/relay.ts";
 import { until } from "../../../tools/harness/until.ts";
 import { serversDefaults } from "../src/options.ts";
 import type { Servers } from "../src/servers/servers.ts";
-import { admin, batch, encoded, open, persist, send, serverAt, textOf } from "./support/servers.ts";
+import { admin, batch, open, persist, send, serverAt, textOf } from "./support/servers.ts";
 
 let deployment: RedisDeployment;
 
@@ -77,14 +77,12 @@ test("a sentinel that is gone is not missed", async () => {
   const [first] = deployment.sentinels;
   await first!.kill();
   const servers = await open(deployment);
-  const { commands, count } = encoded("PING");
-  expect(await servers.primaries()[0]!.call(commands, count)).toEqual(["PONG"]);
+  expect(await send(servers, "a", ["PING"])).toMatchObject({ replies: ["PONG"] });
   await first!.start();
 });
 
 test("SIGKILL of the primary: writers go on at a replica, and nothing with all copies is lost (P3)", async () => {
   const servers = await open(deployment);
-  const before = servers.incarnation(0);
   const writing = startWriting(servers, 3);
   await until("some writes", () => writing.acknowledged.length > 50);
   const old = primaryOf(servers);
@@ -92,7 +90,6 @@ test("SIGKILL of the primary: writers go on at a replica, and nothing with all c
   await writing.stop();
   await persist(servers, "a", ["SET last:{a} 1"]);
   expect(primaryOf(servers)).not.toBe(old);
-  expect(servers.incarnation(0)).toBeGreaterThan(before);
   expect(await countOf(servers, writing.acknowledged)).toBe(writing.acknowledged.length);
   await old.start();
   await follow(servers, old);

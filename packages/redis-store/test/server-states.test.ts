@@ -153,13 +153,14 @@ test("MISCONF: a server that cannot save refuses writes, and answers reads", asy
 
 test("READONLY: a primary that has become a replica takes no writes, and its name is looked up again", async () => {
   const servers = await open(deployment);
-  const before = servers.incarnation(0);
+  const opened = (): number => servers.use().reduce((sum, one) => sum + one.opened, 0);
+  const before = opened();
   await admin(server, "REPLICAOF", "127.0.0.1", String(other.servers[0]!.port));
   const outcome = await send(servers, "a", ["SET x:{a} 1"]);
   await admin(server, "REPLICAOF", "NO", "ONE");
   expect(outcome.error).toMatchObject({ fault: "read-only", isRetryable: true, isInDoubt: false });
   await persist(servers, "a", ["SET x:{a} 1"]);
-  expect(servers.incarnation(0)).toBeGreaterThan(before);
+  expect(opened()).toBeGreaterThan(before);
 });
 
 test("MASTERDOWN: a replica without its primary that may not serve old data answers nothing", async () => {
@@ -225,12 +226,10 @@ test("a user without the rights is refused, retryably: reports are not thrown aw
   await admin(server, "ACL", "DELUSER", "reader");
 });
 
-test("a cut connection: what was under way is in doubt, and the next link has another incarnation (R10)", async () => {
+test("a cut connection: what was under way is in doubt, and another link is opened (R10)", async () => {
   const servers = await open(deployment);
   const slot = slotOf("a");
-  const before = servers.incarnation(slot);
-  expect(before).toBeGreaterThan(0);
-  expect(await send(servers, "a", ["SET x:{a} 1"])).toMatchObject({ incarnation: before });
+  expect(servers.isConnected(slot)).toBe(true);
   let changes = 0;
   servers.on("changed", () => changes++);
   const pending = send(servers, "a", ["BLPOP nothing:{a} 0"]);
@@ -239,12 +238,12 @@ test("a cut connection: what was under way is in doubt, and the next link has an
   );
   await admin(server, "CLIENT", "KILL", "TYPE", "normal");
   expect((await pending).error).toMatchObject({ fault: "cut", isRetryable: true, isInDoubt: true });
-  expect(servers.incarnation(slot)).toBe(0);
+  expect(servers.isConnected(slot)).toBe(false);
   expect(await send(servers, "a", ["SET x:{a} 1"])).toMatchObject({
     error: { fault: "disconnected", isRetryable: true, isInDoubt: false },
   });
   await persist(servers, "a", ["SET x:{a} 1"]);
-  expect(servers.incarnation(slot)).toBeGreaterThan(before);
+  expect(servers.isConnected(slot)).toBe(true);
   expect(changes).toBeGreaterThanOrEqual(2);
 });
 
@@ -304,14 +303,10 @@ test("closed servers say so", async () => {
   await servers.close();
   await servers.close();
   expect((await send(servers, "a", ["SET x:{a} 1"])).error).toMatchObject({ code: "STORE_NOT_OPEN" });
-  expect(servers.incarnation(1)).toBe(0);
+  expect(servers.isConnected(1)).toBe(false);
 });
 
-test("a primary is called by itself, and every primary has a tag of its own", async () => {
+test("a single primary has all slots", async () => {
   const servers = await open(deployment);
-  const [primary] = servers.primaries();
-  expect(primary?.slots).toEqual([[0, 16_383]]);
-  const { commands, count } = encoded(`SET z:{${primary?.tag}} 1`, "DBSIZE");
-  expect(await primary?.call(commands, count)).toEqual(["OK", 1]);
-  expect(await servers.forEachPrimary(async ({ name }) => name)).toEqual(deployment.addresses);
+  expect(servers.primaries()).toMatchObject([{ name: deployment.addresses[0], slots: [[0, 16_383]] }]);
 });

@@ -29,14 +29,12 @@ test("CLUSTER NODES gives primaries by slots, with replicas that can be reached"
         primary: { host: "asked", port: 30_001 },
         replicas: [{ host: "127.0.0.1", port: 30_004 }],
         slots: [[1, 5460]],
-        epoch: 1,
       },
       {
         primary: { host: "127.0.0.1", port: 30_002 },
         replicas: [],
         absentReplicas: [{ host: "127.0.0.1", port: 30_005 }],
         slots: [[5461, 10_922]],
-        epoch: 2,
       },
       {
         primary: { host: "10.0.0.3", port: 30_003 },
@@ -45,7 +43,6 @@ test("CLUSTER NODES gives primaries by slots, with replicas that can be reached"
           [0, 0],
           [10_923, 16_383],
         ],
-        epoch: 3,
       },
     ].sort((a, b) => a.slots[0]![0]! - b.slots[0]![0]!),
   );

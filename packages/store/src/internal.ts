@@ -20,7 +20,6 @@ export { WordBuffer } from "./bytes/word-buffer.ts";
 export {
   Catalogue,
   type CatalogueOptions,
-  hostMemoryBytes,
   type SlotAdmission,
   type Trimmed,
 } from "./catalogue/catalogue.ts";
@@ -28,7 +27,7 @@ export { endsSeries, isOldEnough } from "./catalogue/ended-series.ts";
 export type { HostOutline } from "./catalogue/evicted-hosts.ts";
 export { type HostArchive, latestOfHosts, type StoredSeries } from "./catalogue/host-archive.ts";
 export { hostHash } from "./catalogue/host-hash.ts";
-export { listHostsWhole, listMatchingHosts } from "./catalogue/host-list.ts";
+export { listMatchingHosts } from "./catalogue/host-list.ts";
 export { HostState } from "./catalogue/host-state.ts";
 export { isKeyBefore, unionByKey } from "./catalogue/key-order.ts";
 export { countHost, countLabels } from "./catalogue/label-counts.ts";
@@ -167,7 +166,6 @@ export { type Reduction, reductionKinds, samplesIn, usefulReduction } from "./re
 export { RunJoiner } from "./read/run-joiner.ts";
 export { nextFall, SamplePicker, type SampleSpan } from "./read/sample-picker.ts";
 export { selectByHost, selectByTime } from "./read/select-by-host.ts";
-export { selectInBatches } from "./read/select-in-batches.ts";
 export { instanceOf, isInSubset, listSubset } from "./read/series-subset.ts";
 export { Slabs } from "./read/slabs.ts";
 export type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
@@ -202,7 +200,7 @@ export {
 } from "./sample/histogram-part.ts";
 export { Layout, Layouts, layoutHash } from "./sample/layout.ts";
 export { noInstance, SampleFlag, type ValueBits } from "./sample/sample.ts";
-export { SampleFrame, stripValues } from "./sample/sample-frame.ts";
+export { SampleFrame } from "./sample/sample-frame.ts";
 export { compareRuns, compareSeries } from "./sample/series-order.ts";
 export { shownSeries } from "./sample/shown-series.ts";
 export { tag } from "./sample/tag.ts";

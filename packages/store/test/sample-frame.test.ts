@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { decodeSamples, Kind, type Sample } from "../src/index.ts";
+import { Kind, type Sample } from "../src/index.ts";
 import { encodeSamples } from "../src/sample/encode-samples.ts";
 import { Layout } from "../src/sample/layout.ts";
-import { SampleFrame, stripValues } from "../src/sample/sample-frame.ts";
+import { SampleFrame } from "../src/sample/sample-frame.ts";
 
 const seed = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };
 
@@ -38,27 +38,9 @@ it("gives the canonical bytes of samples from their values, and nothing for more
       const bytes = encodeSamples(all);
       const values = valuesOf(all, bytes);
       expect(frame.fill(values)).toEqual(bytes);
-      expect(stripValues(bytes)).toEqual({
-        bytes: frame.bytes,
-        presence: values.subarray(0, Math.ceil(all.length / 8)),
-      });
       expect(frame.fill(Uint8Array.of(...values, 0))).toBeUndefined();
       if (values.length > 0) expect(frame.fill(values.subarray(0, -1))).toBeUndefined();
     }),
     seed,
-  );
-});
-
-it("strips damaged bytes to a valid frame only when they are canonical", () => {
-  fc.assert(
-    fc.property(samples, fc.nat(), fc.nat(255), (all, at, byte) => {
-      const frame = encodeSamples(all.map((one) => ({ ...one, value: 0 })));
-      const damaged = encodeSamples(all);
-      damaged[at % damaged.length] = byte;
-      const stripped = stripValues(damaged);
-      if (stripped !== undefined && Buffer.compare(stripped.bytes, frame) === 0)
-        expect(encodeSamples(decodeSamples(damaged))).toEqual(damaged);
-    }),
-    { ...seed, numRuns: 500 },
   );
 });

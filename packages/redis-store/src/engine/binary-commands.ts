@@ -3,6 +3,7 @@ import type { Copies } from "../servers/copies.ts";
 import type { Script } from "../servers/script.ts";
 import type { ReadOutcome, Servers, SlotBatch, SlotOutcome } from "../servers/servers.ts";
 import { slotOf } from "../servers/slot.ts";
+import { hasSlot } from "../servers/topology.ts";
 import { decodeCommands } from "../wire/command-parts.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import { type Reply, ReplyError } from "../wire/reply.ts";
@@ -107,14 +108,12 @@ export class BinaryCommands {
   /** Returns the name of the primary. */
   primaryOf(tag: string): string | undefined {
     const slot = slotOfPlace(tag);
-    return this.#servers
-      .primaries()
-      .find(({ slots }) => slots.some(([first, last]) => first <= slot && slot <= last))?.name;
+    return this.#servers.primaries().find(({ slots }) => hasSlot(slots, slot))?.name;
   }
 
   /** Whether there is an open connection to the primary. */
   isReachable(tag: string): boolean {
-    return this.#servers.incarnation(slotOfPlace(tag)) !== 0;
+    return this.#servers.isConnected(slotOfPlace(tag));
   }
 
   #batchOf(tag: string, commands: readonly BinaryCommand[]): SlotBatch {

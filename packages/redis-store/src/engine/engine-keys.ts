@@ -1,4 +1,3 @@
-import { escapeGlob } from "../keys/glob.ts";
 import { KeySpace } from "../keys/key-space.ts";
 
 /** The hash tag of all keys that describe the store. They share a slot, so that they change and fail over together. */
@@ -30,8 +29,8 @@ export class EngineKeys {
   readonly blobs: string;
   /** A sorted set with the keys of all records, followed by the hashes with their values. */
   readonly records: readonly string[];
-  /** Patterns for SCAN that match the keys of journals and of blobs. */
-  readonly samplePatterns: readonly string[];
+  /** The beginnings of the keys of journals and of blobs. */
+  readonly samplePrefixes: readonly string[];
   readonly #prefix: string;
 
   /** @throws {RangeError} if the prefix is invalid */
@@ -42,7 +41,7 @@ export class EngineKeys {
     this.blobs = named("blobs");
     const values = Array.from({ length: recordHashes }, (_, hash) => `${named("records")}:${hash}`);
     this.records = [named("records"), ...values];
-    this.samplePatterns = ["journal", "blob"].map((kind) => `${escapeGlob(prefix)}:${kind}:{*`);
+    this.samplePrefixes = ["journal", "blob"].map((kind) => `${prefix}:${kind}:{`);
   }
 
   /** All keys of the manifest's slot. */

@@ -1,9 +1,7 @@
-import { StoreError } from "@mon/store";
 import type { SharedStorage, SharingTimes } from "@mon/store-engine/internal";
-import type { Primary, Servers } from "../servers/servers.ts";
-import { CommandWriter } from "../wire/command-writer.ts";
-import type { Reply } from "../wire/reply.ts";
-import { textOf } from "./binary-commands.ts";
+import { scanKeys } from "../servers/scan-keys.ts";
+import { commandsOf } from "../servers/server-commands.ts";
+import type { Servers } from "../servers/servers.ts";
 import type { DeleteNotices } from "./delete-notices.ts";
 import type { StoreAccess } from "./manifest.ts";
 import type { RedisBlobs } from "./redis-blobs.ts";
@@ -32,8 +30,7 @@ export function sharingOf(deps: RedisSharingDeps): SharedStorage {
     notices,
     lastEntry: () => log.lastEntry(),
     create: (operations) => log.create(operations),
-    hasSamples: async () =>
-      (await servers.forEachPrimary((primary) => hasKey(primary, keys.samplePatterns))).includes(true),
+    hasSamples: () => hasKey(servers, keys.samplePrefixes),
     entriesAfter: (cursor) => log.entriesAfter(cursor),
     append: (append) => log.append(append),
     beat: (heartbeat) => manifest.beat(heartbeat),
@@ -51,20 +48,9 @@ export function sharingOf(deps: RedisSharingDeps): SharedStorage {
   };
 }
 
-async function hasKey(primary: Primary, patterns: readonly string[]): Promise<boolean> {
-  const writer = new CommandWriter();
-  for (const pattern of patterns) {
-    for (let cursor: string | undefined; cursor !== "0"; ) {
-      writer.begin(6);
-      for (const part of ["SCAN", cursor ?? "0", "MATCH", pattern, "COUNT", String(keysPerScan)])
-        writer.text(part);
-      const [reply] = await primary.call(writer.take(), 1);
-      if (!Array.isArray(reply))
-        throw new StoreError("STORE_UNAVAILABLE", `${primary.name} has rejected SCAN`);
-      const [next, found] = reply as [Reply, Reply[]];
-      if (found.length > 0) return true;
-      cursor = textOf(next);
-    }
-  }
+async function hasKey(servers: Servers, prefixes: readonly string[]): Promise<boolean> {
+  for (const prefix of prefixes)
+    for await (const keys of scanKeys(commandsOf(servers), prefix, undefined, keysPerScan))
+      if (keys.length > 0) return true;
   return false;
 }

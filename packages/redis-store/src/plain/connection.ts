@@ -4,12 +4,14 @@ import type { ResolvedServersOptions } from "../options.ts";
 import { demotedReason, infoFrom, isReplica, replicaProblem } from "../servers/inspection.ts";
 import { faultOf } from "../servers/reply-faults.ts";
 import { waitRemedy } from "../servers/required-commands.ts";
-import { areKeyless, type Command, type PrimarySlots } from "../servers/server-commands.ts";
+import { areKeyless, type Command } from "../servers/server-commands.ts";
 import { ServerError, type ServerFault } from "../servers/server-error.ts";
 import { nameOf } from "../servers/server-links.ts";
+import type { Primary } from "../servers/servers.ts";
 import { type ServerUse, slotCount } from "../servers/servers.ts";
-import { slotOf, tagOf } from "../servers/slot.ts";
+import { slotOf } from "../servers/slot.ts";
 import type { StrandedSlots } from "../servers/stranded-slots.ts";
+import { hasSlot, primaryAt } from "../servers/topology.ts";
 import type { ServerAddress } from "../wire/link.ts";
 import { reasonOf } from "../wire/reason.ts";
 import { ReplyError } from "../wire/reply.ts";
@@ -25,7 +27,7 @@ import { closeOnSilence } from "./silence-timeout.ts";
 
 /** A primary, and the statistics of the connection to it. */
 interface Node {
-  readonly primary: PrimarySlots;
+  readonly primary: Primary;
   /** In a cluster, it resolves once the stranded slots have been checked after this server became a primary. */
   readonly checked: Promise<void> | undefined;
   readonly use: {
@@ -110,7 +112,7 @@ export class Connection {
     this.#onChanged();
   }
 
-  primaries(): readonly PrimarySlots[] {
+  primaries(): readonly Primary[] {
     return this.#nodes.map(({ primary }) => primary);
   }
 
@@ -228,9 +230,7 @@ export class Connection {
 
   #nodeOf(tag: string): Node | undefined {
     const slot = slotOf(tag);
-    return this.#nodes.find(({ primary }) =>
-      primary.slots.some(([first, last]) => first <= slot && slot <= last),
-    );
+    return this.#nodes.find(({ primary }) => hasSlot(primary.slots, slot));
   }
 
   #redisOf({ primary: { address }, use }: Node): Redis | undefined {
@@ -286,11 +286,11 @@ export class Connection {
   }
 
   /** Returns the node of a primary, with the counters that it had before. */
-  #nodeFor(address: ServerAddress, slots: PrimarySlots["slots"]): Node {
+  #nodeFor(address: ServerAddress, slots: Primary["slots"]): Node {
     const name = nameOf(address);
     const known = this.#nodes.find(({ primary }) => primary.name === name);
     return {
-      primary: { address, name, slots, tag: tagOf(slots[0]![0]) },
+      primary: primaryAt(address, slots),
       checked:
         known?.checked ?? (this.#client instanceof Cluster ? this.#stranded.check(address) : undefined),
       use: known?.use ?? { failure: undefined, inFlightBytes: 0, opened: 0, broken: 0, refused: 0 },

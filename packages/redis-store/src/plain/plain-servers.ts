@@ -4,8 +4,8 @@ import { commonClockSkew } from "../servers/clock-skew.ts";
 import type { Copies } from "../servers/copies.ts";
 import type { ServerFacts } from "../servers/facts.ts";
 import { readPrimaryFacts } from "../servers/primary-facts.ts";
-import type { Command, PrimarySlots, ServerCommands } from "../servers/server-commands.ts";
-import type { CallOptions, ServersEvents, ServersStatus, ServerUse } from "../servers/servers.ts";
+import type { Command, ServerCommands } from "../servers/server-commands.ts";
+import type { CallOptions, Primary, ServersEvents, ServersStatus, ServerUse } from "../servers/servers.ts";
 import { StrandedSlots } from "../servers/stranded-slots.ts";
 import type { Shard, Topology } from "../servers/topology.ts";
 import { keeperTimes, TopologyKeeper } from "../servers/topology-keeper.ts";
@@ -87,7 +87,7 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     this.#connections = this.#createConnections();
   }
 
-  primaries(): readonly PrimarySlots[] {
+  primaries(): readonly Primary[] {
     return this.writes.primaries();
   }
 

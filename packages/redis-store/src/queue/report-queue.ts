@@ -128,7 +128,7 @@ export class ReportQueue {
     for (const [place, { hostId }] of fragments.entries()) {
       if (!isHostId(hostId))
         results[place] = { status: "rejected", reason: `the host id is not valid: expected ${hostIdRule}` };
-      else if (servers.incarnation(slotOf(hostId)) === 0) unserved.push(place);
+      else if (!servers.isConnected(slotOf(hostId))) unserved.push(place);
       else served.push(place);
     }
     const sizeOf = (place: number): number => queuedBytesOf(fragments[place]!);
@@ -318,7 +318,7 @@ export class ReportQueue {
     let chosen = next;
     for (let i = 0; i < queuePartitions; i++) {
       const partition = (next + i) % queuePartitions;
-      if (servers.incarnation(slotOf(String(partition))) === 0) continue;
+      if (!servers.isConnected(slotOf(String(partition)))) continue;
       chosen = partition;
       break;
     }

@@ -1,6 +1,7 @@
 import { StoreError } from "@mon/store";
 import { clockSkewMsMax, clockSkewOf, describeSkew, instantOfTime } from "./clock-skew.ts";
-import type { PrimarySlots, ServerCommands } from "./server-commands.ts";
+import type { ServerCommands } from "./server-commands.ts";
+import type { Primary } from "./servers.ts";
 
 /** Returns the earliest of the primaries' times. @throws {StoreError} as {@link timeOf} does */
 export async function agreedTime(servers: ServerCommands, now: () => number): Promise<number> {
@@ -15,11 +16,7 @@ export async function agreedTime(servers: ServerCommands, now: () => number): Pr
  * @throws {StoreError} STORE_UNAVAILABLE if it differs too much from the local time. Either clock may be wrong, and one that is days ahead
  * would put all data past retention.
  */
-async function timeOf(
-  servers: ServerCommands,
-  { name, tag }: PrimarySlots,
-  now: () => number,
-): Promise<number> {
+async function timeOf(servers: ServerCommands, { name, tag }: Primary, now: () => number): Promise<number> {
   const askedAtMs = now();
   const [reply] = await servers.read(tag, [["TIME"]]);
   const serverMs = instantOfTime(reply as string[]);

@@ -1,8 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { StoreError } from "@mon/store";
 import { type Info, infoFrom, onlineReplicas, replicaAddress } from "./inspection.ts";
-import type { PrimarySlots, ServerCommands } from "./server-commands.ts";
+import type { ServerCommands } from "./server-commands.ts";
 import { nameOf } from "./server-links.ts";
+import type { Primary } from "./servers.ts";
 import type { Topology } from "./topology.ts";
 
 export interface DeleteCopiesDeps {
@@ -10,7 +11,7 @@ export interface DeleteCopiesDeps {
   /** Asks the sentinels or the cluster now. */
   readonly discover: () => Promise<Topology>;
   /** Whether a primary keeps a part of a delete. */
-  readonly isAffected: (primary: PrimarySlots) => boolean;
+  readonly isAffected: (primary: Primary) => boolean;
 }
 
 /** Replicas report their offset once a second, and after each write that waits for them. */

@@ -117,17 +117,16 @@ export class Dispatcher {
         : batch,
     );
     const commands = joined(sent, copies > 1 ? this.#waitFor(copies) : undefined);
-    let exchange: Awaited<ReturnType<ServerLinks["exchange"]>>;
+    let replies: readonly Reply[];
     try {
       const isTransient = members.every((batch) => batch.isTransient === true);
-      exchange = await server.exchange(lane, commands, count, isTransient);
+      replies = await server.exchange(lane, commands, count, isTransient);
     } catch (error) {
       // `exchange` throws only ServerError.
       for (const i of indices) outcomes[i] = { error: error as ServerError };
       this.#deps.onStale();
       return;
     }
-    const { replies, incarnation } = exchange;
     const reached = copies > 1 ? copiesFrom(replies.at(-1)!) : 1;
     let at = 0;
     const unfinished: Promise<void>[] = [];
@@ -139,7 +138,7 @@ export class Dispatcher {
       at = end;
       const pending =
         found === undefined
-          ? this.#answer(batch, own, reached, incarnation, server, copies)
+          ? this.#answer(batch, own, reached, server, copies)
           : this.#redirect(batch, own, reached, server, found);
       if (!(pending instanceof Promise)) {
         outcomes[i] = pending;
@@ -163,15 +162,14 @@ export class Dispatcher {
     batch: SlotBatch,
     replies: readonly Reply[],
     reached: number | ReplyError,
-    incarnation: number,
     server: ServerLinks,
     awaited = Number.POSITIVE_INFINITY,
   ): SlotOutcome | Promise<SlotOutcome> {
     const { copies = 1 } = batch;
-    if (copies === 1) return { replies, copies: 1, incarnation };
+    if (copies === 1) return { replies, copies: 1 };
     const wanted = Math.min(awaited, copiesOn(server.name, copies));
     if (typeof reached !== "number") return this.#tooFew(server, reached, wanted);
-    const answer = { replies, copies: reached, incarnation };
+    const answer = { replies, copies: reached };
     if (reached >= wanted) return answer;
     return copiesNeeded(server.name, copies, reached).then((needed) =>
       reached >= needed ? answer : this.#tooFew(server, reached, needed),
@@ -245,7 +243,7 @@ export class Dispatcher {
         if (target === undefined) mustWait = true;
         next.push({ ...pending, mustLoad: false, mayBeAbsent: false, ...target });
       }
-      if (next.length === 0) return this.#answer(batch, replies, fewest(reached), 0, sent[0]!.server);
+      if (next.length === 0) return this.#answer(batch, replies, fewest(reached), sent[0]!.server);
       if (round >= this.#options.redirectionsMax) {
         const error = refusal(sent[0]!.server, last, true);
         return {
@@ -303,10 +301,10 @@ export class Dispatcher {
       if (mustLoad) await this.#deps.loadScripts(server, lane);
       const wait = copies > 1 ? this.#waitFor(copies) : undefined;
       const bytes = joined([{ commands: encodeCommands(sent) }], wait);
-      const exchange = await server.exchange(lane, bytes, sent.length + (wait === undefined ? 0 : 1));
-      const copiesNow = wait === undefined ? 1 : copiesFrom(exchange.replies.at(-1)!);
+      const answers = await server.exchange(lane, bytes, sent.length + (wait === undefined ? 0 : 1));
+      const copiesNow = wait === undefined ? 1 : copiesFrom(answers.at(-1)!);
       for (const [nth, { index }] of group.entries()) {
-        replies[index] = exchange.replies[isAsking ? 2 * nth + 1 : nth]!;
+        replies[index] = answers[isAsking ? 2 * nth + 1 : nth]!;
         reached[index] = copiesNow;
       }
       return undefined;

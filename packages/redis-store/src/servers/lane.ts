@@ -5,8 +5,6 @@ import type { Link, LinkError } from "../wire/link.ts";
 export interface LaneDeps {
   /** Opens a link that can be used at once. */
   readonly open: (signal: AbortSignal) => Promise<Link>;
-  /** Returns a new, unique number to identify a link. */
-  readonly nextIncarnation: () => number;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
   /** Called when a link has been opened. */
@@ -30,7 +28,6 @@ export class Lane {
   readonly #options: LaneOptions;
   readonly #stopped = new AbortController();
   #link: Link | undefined;
-  #incarnation = 0;
   #failure: LinkError | undefined;
   #failures = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -47,11 +44,6 @@ export class Lane {
   /** The link, when it is open. */
   get link(): Link | undefined {
     return this.#link?.isOpen ? this.#link : undefined;
-  }
-
-  /** The unique number of the current link; 0 while there is none. */
-  get incarnation(): number {
-    return this.link === undefined ? 0 : this.#incarnation;
   }
 
   /** Why there is no link; undefined while there is one, or before the first attempt has ended. */
@@ -72,11 +64,6 @@ export class Lane {
   /** Closes the current link, if there is one, which makes the lane reconnect. */
   renew(reason: string): void {
     this.#link?.close(reason);
-  }
-
-  /** Gives the current link a new incarnation, which invalidates all state that was cached for it. */
-  forget(): void {
-    this.#incarnation = this.#deps.nextIncarnation();
   }
 
   /** Disconnects and stops reconnecting. Idempotent. */
@@ -103,7 +90,6 @@ export class Lane {
       return;
     }
     this.#link = link;
-    this.#incarnation = this.#deps.nextIncarnation();
     this.#failures = 0;
     void link.ended.then((error) => {
       if (!signal.aborted) this.#again(error);

@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import { type ResolvedServersOptions, resolveServersOptions, type ServersOptions } from "../options.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import type { Link, LinkOptions, ServerAddress } from "../wire/link.ts";
-import { type Reply, ReplyError } from "../wire/reply.ts";
+import { ReplyError } from "../wire/reply.ts";
 import type { Connection } from "./administration.ts";
 import { commonClockSkew } from "./clock-skew.ts";
 import { Dispatcher } from "./dispatcher.ts";
@@ -27,9 +27,8 @@ import {
   type SlotOutcome,
   slotCount,
 } from "./servers.ts";
-import { tagOf } from "./slot.ts";
 import { StrandedSlots } from "./stranded-slots.ts";
-import type { Shard, Topology } from "./topology.ts";
+import { primaryAt, type Shard, type Topology } from "./topology.ts";
 import { keeperTimes, TopologyKeeper } from "./topology-keeper.ts";
 import { createTopologySource } from "./topology-source.ts";
 
@@ -88,7 +87,6 @@ class RedisServers implements Servers {
   #primaries: readonly Primary[] = [];
   #facts: readonly ServerFacts[] = [];
   #factsTimer: NodeJS.Timeout | undefined;
-  #incarnations = 0;
   readonly #closed = new AbortController();
 
   constructor(
@@ -174,29 +172,17 @@ class RedisServers implements Servers {
       if (from === "replica") return await this.#replicaReader.read(batches, choice);
       const outcomes = await this.#reader.dispatch(batches);
       return outcomes.map((outcome) =>
-        outcome.error === undefined
-          ? { replies: outcome.replies, ageMs: 0, ...(outcome.incarnation === 0 && { isReordered: true }) }
-          : outcome,
+        outcome.error === undefined ? { replies: outcome.replies, ageMs: 0 } : outcome,
       );
     });
   }
 
-  incarnation(slot: number, purpose: "write" | "read" = "write"): number {
-    if (this.#stranded.has(slot)) return 0;
-    const links = purpose === "write" ? this.#writeOwners[slot] : this.#readOwners[slot];
-    return links?.laneOf(slot).incarnation ?? 0;
+  isConnected(slot: number): boolean {
+    return !this.#stranded.has(slot) && this.#writeOwners[slot]?.laneOf(slot).link !== undefined;
   }
 
   primaries(): readonly Primary[] {
     return this.#primaries;
-  }
-
-  async forEachPrimary<T>(task: (primary: Primary) => Promise<T>): Promise<T[]> {
-    const results = await Promise.allSettled(this.#primaries.map(task));
-    return results.map((result) => {
-      if (result.status === "fulfilled") return result.value;
-      throw result.reason;
-    });
   }
 
   facts(): readonly ServerFacts[] {
@@ -272,16 +258,14 @@ class RedisServers implements Servers {
   }
 
   #apply({ shards }: Topology): void {
-    const before = new Map(this.#shards.map((shard) => [nameOf(shard.primary), shard.epoch]));
+    const before = new Set(this.#primaries.map(({ name }) => name));
     this.#shards = shards;
     this.#owners.fill(undefined);
     this.#writeOwners.fill(undefined);
     this.#readOwners.fill(undefined);
-    for (const { primary, slots, epoch } of shards) {
-      const known = before.get(nameOf(primary));
+    for (const { primary, slots } of shards) {
       const links = this.#linksTo(this.#writeLinks, primary, "write");
       const readLinks = this.#linksTo(this.#readLinks, primary, "read");
-      if (known !== undefined && known !== epoch) links.forget();
       for (const [first, last] of slots) {
         this.#owners.fill(primary, first, last + 1);
         this.#readOwners.fill(readLinks, first, last + 1);
@@ -293,7 +277,7 @@ class RedisServers implements Servers {
     closeOthers(this.#writeLinks, primaries);
     closeOthers(this.#readLinks, primaries);
     closeOthers(this.#replicaLinks, new Set(shards.flatMap(({ replicas }) => replicas.map(nameOf))));
-    this.#primaries = shards.map((shard) => this.#primaryOf(shard));
+    this.#primaries = shards.map(({ primary, slots }) => primaryAt(primary, slots));
     this.#changed();
     if (shards.some(({ primary }) => !before.has(nameOf(primary))) && before.size > 0)
       this.refreshFacts().catch(() => {});
@@ -307,28 +291,6 @@ class RedisServers implements Servers {
     this.#writeOwners[slot] = links;
     this.#readOwners[slot] = this.#linksTo(this.#readLinks, address, "read");
     this.#changed();
-  }
-
-  #primaryOf({ primary: address, slots }: Shard): Primary {
-    const name = nameOf(address);
-    return {
-      address,
-      name,
-      slots,
-      tag: tagOf(slots[0]![0]),
-      call: async (commands, count, { signal } = {}) => {
-        const [outcome] = await this.#unlessAborted<{ replies: readonly Reply[] } | { error: ServerError }>(
-          signal,
-          [commands],
-          async () => {
-            const links = this.#linksTo(this.#readLinks, address, "read");
-            return [await links.exchange(links.laneOf(slots[0]![0]), commands, count)];
-          },
-        );
-        if ("error" in outcome!) throw outcome.error;
-        return outcome!.replies;
-      },
-    };
   }
 
   #linksTo(
@@ -356,7 +318,6 @@ class RedisServers implements Servers {
           if (!isForReplica && this.deployment === "cluster") await this.#stranded.check(address);
           if (purpose === "write" && this.deployment === "standalone") await closeIfReplica(link);
         },
-        nextIncarnation: () => ++this.#incarnations,
         random: this.#random,
         onOpened: () => this.#changed(),
         onFailed: () => {
@@ -393,7 +354,7 @@ class RedisServers implements Servers {
 
   async #loadScripts(server: ServerLinks, lane: Parameters<ServerLinks["exchange"]>[0]): Promise<void> {
     if (this.#scripts.length === 0) return;
-    const { replies } = await server.exchange(lane, this.#scriptLoads(), this.#scripts.length);
+    const replies = await server.exchange(lane, this.#scriptLoads(), this.#scripts.length);
     const error = replies.find((reply) => reply instanceof ReplyError);
     if (error === undefined) return;
     const facts = { fault: "unexpected", isRetryable: true, isInDoubt: false, retryDelayMs: 500 } as const;

@@ -171,9 +171,9 @@ export class ReplicaReader {
     const commands = Buffer.concat([info, ...batches.map((batch) => batch.commands)]);
     const count = batches.reduce((sum, batch) => sum + batch.count, 1);
     // After a failure, the caller tries the next server. The connection statistics and the circuit breaker record it.
-    const exchange = await links.exchange(lane, commands, count).catch(() => undefined);
-    this.#probeOf(links).note(exchange !== undefined);
-    return exchange?.replies;
+    const replies = await links.exchange(lane, commands, count).catch(() => undefined);
+    this.#probeOf(links).note(replies !== undefined);
+    return replies;
   }
 }
 

@@ -1,8 +1,9 @@
 import { type Copies, copiesOn } from "./copies.ts";
 import { permissionCheck } from "./permission-check.ts";
 import { Script } from "./script.ts";
-import type { Command, PrimarySlots, ServerCommands } from "./server-commands.ts";
+import type { Command, ServerCommands } from "./server-commands.ts";
 import { ServerError } from "./server-error.ts";
+import type { Primary } from "./servers.ts";
 import type { RedisLayout } from "./store-marks.ts";
 
 /** The store whose requirements are checked. */
@@ -40,7 +41,7 @@ const allowWait = "writes wait for replicas with it, so allow it or set store.re
  */
 export async function assertAllowed(
   servers: ServerCommands,
-  { name: server, tag }: Pick<PrimarySlots, "name" | "tag">,
+  { name: server, tag }: Pick<Primary, "name" | "tag">,
   probes: readonly Command[],
 ): Promise<void> {
   const outcomes = await Promise.allSettled(probes.map((probe) => servers.read(tag, [probe])));
@@ -70,7 +71,7 @@ export function waitRemedy(message: string): string {
  */
 export async function assertRequiredCommands(
   store: ProbedStore,
-  { name: server, tag }: Pick<PrimarySlots, "name" | "tag">,
+  { name: server, tag }: Pick<Primary, "name" | "tag">,
   signal: AbortSignal,
 ): Promise<void> {
   const requirements = requirementsOf(store, server, store.keys.probe(tag));

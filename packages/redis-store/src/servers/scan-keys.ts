@@ -12,13 +12,14 @@ const keysPerStep = 500;
 export async function* scanKeys(
   servers: ServerCommands,
   prefix: string,
-  signal: AbortSignal,
+  signal: AbortSignal | undefined,
+  count: number = keysPerStep,
 ): AsyncGenerator<readonly string[]> {
-  const pattern = ["MATCH", `${escapeGlob(prefix)}*`, "COUNT", keysPerStep];
+  const pattern = ["MATCH", `${escapeGlob(prefix)}*`, "COUNT", count];
   for (const { tag } of servers.primaries()) {
     let cursor = "0";
     do {
-      signal.throwIfAborted();
+      signal?.throwIfAborted();
       const [reply] = await servers.read(tag, [["SCAN", cursor, ...pattern]]);
       const [next, keys] = reply as [string, string[]];
       cursor = next;

@@ -8,9 +8,6 @@ import { slotOf } from "./slot.ts";
 /** A Redis command with its arguments. */
 export type Command = readonly [name: string, ...args: (string | number | Buffer)[]];
 
-/** A primary and the slots that it serves. */
-export type PrimarySlots = Omit<Primary, "call">;
-
 /**
  * Runs commands on the primary that owns a hash tag. The parts that both layouts share need nothing else of a connection.
  *
@@ -18,7 +15,7 @@ export type PrimarySlots = Omit<Primary, "call">;
  * reached or rejects any of the commands.
  */
 export interface ServerCommands {
-  primaries(): readonly PrimarySlots[];
+  primaries(): readonly Primary[];
   /** Uses the connection for writes. */
   send(tag: string, commands: readonly Command[], options?: CallOptions): Promise<readonly unknown[]>;
   /** Uses the connection for reads. */

@@ -1,6 +1,6 @@
 import { infoFrom, replicaNamesInSync, replicasInSync } from "./inspection.ts";
 import { assertRequiredCommands, type ProbedStore } from "./required-commands.ts";
-import type { PrimarySlots } from "./server-commands.ts";
+import type { Primary } from "./servers.ts";
 
 /** The health of a primary. */
 export interface ServerHealth {
@@ -74,7 +74,7 @@ export class ServerHealthWatch {
     return this.#known;
   }
 
-  async #lookAt({ name, tag }: PrimarySlots, before: HealthCheck | undefined): Promise<HealthCheck> {
+  async #lookAt({ name, tag }: Primary, before: HealthCheck | undefined): Promise<HealthCheck> {
     const { servers, keys, timeoutMs = 1_000 } = this.#deps;
     const signal = AbortSignal.timeout(timeoutMs);
     const reading = this.#readFigures({ name, tag }, signal);
@@ -97,7 +97,7 @@ export class ServerHealthWatch {
   }
 
   async #readFigures(
-    { name, tag }: Pick<PrimarySlots, "name" | "tag">,
+    { name, tag }: Pick<Primary, "name" | "tag">,
     signal: AbortSignal,
   ): Promise<Omit<ServerHealth, "name" | "problem">> {
     const sections = await this.#deps.servers.read(

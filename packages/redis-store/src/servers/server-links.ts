@@ -21,18 +21,11 @@ export interface ServerLinksOptions {
 export interface ServerLinksDeps {
   /** Prepares an authenticated link for use. If it rejects, the attempt to connect has failed. */
   readonly prepare: (link: Link) => Promise<void>;
-  readonly nextIncarnation: () => number;
   readonly random: () => number;
   /** Called when a link has been opened. */
   readonly onOpened: () => void;
   /** Called when a link has ended, or could not be opened. */
   readonly onFailed: () => void;
-}
-
-/** Replies, and the incarnation of the link on which they arrived. */
-export interface Exchange {
-  readonly replies: readonly Reply[];
-  readonly incarnation: number;
 }
 
 /** The read or write connections to one server, with a shared limit on bytes in flight and a shared circuit breaker. */
@@ -74,10 +67,10 @@ export class ServerLinks {
       this.#breaker.failed(performance.now());
       deps.onFailed();
     };
-    const { nextIncarnation, random } = deps;
+    const { random } = deps;
     this.#lanes = Array.from(
       { length: options.connections },
-      () => new Lane(options, { open, nextIncarnation, random, onOpened, onFailed }),
+      () => new Lane(options, { open, random, onOpened, onFailed }),
     );
   }
 
@@ -96,8 +89,13 @@ export class ServerLinks {
    *
    * @throws {ServerError} if the commands were refused before sending, or, with `isInDoubt`, if the link broke
    */
-  async exchange(lane: Lane, commands: Uint8Array, count: number, isTransient = false): Promise<Exchange> {
-    const { link, incarnation } = lane;
+  async exchange(
+    lane: Lane,
+    commands: Uint8Array,
+    count: number,
+    isTransient = false,
+  ): Promise<readonly Reply[]> {
+    const { link } = lane;
     if (link === undefined)
       throw this.#refusal("disconnected", "is not connected", lane.waitMs(), lane.failure);
     const { inFlightBytesMax } = this.#options;
@@ -113,7 +111,7 @@ export class ServerLinks {
       const replies = await link.send(commands, count, isTransient);
       if (replies.some(isOutage)) this.#breaker.failed(performance.now());
       else this.#breaker.succeeded();
-      return { replies, incarnation };
+      return replies;
     } catch (error) {
       // `send` rejects only with LinkError.
       const { message } = error as LinkError;
@@ -144,11 +142,6 @@ export class ServerLinks {
   /** Closes the links so that they reconnect, because the server's name may now resolve to another address. */
   renew(reason: string): void {
     for (const lane of this.#lanes) lane.renew(reason);
-  }
-
-  /** Gives the links new incarnations, which invalidates all state that was cached for them. */
-  forget(): void {
-    for (const lane of this.#lanes) lane.forget();
   }
 
   /** Disconnects and stops reconnecting. The outcome of unanswered commands is unknown. Idempotent. */

@@ -34,16 +34,12 @@ export interface SlotBatch {
 /** The result of a batch that was executed. */
 export interface SlotAnswer {
   /**
-   * One reply for each command, in order. Error replies here, also within a transaction's array, are caused by the commands
+   * One reply for each command, in order. Error replies here are caused by the commands
    * themselves (WRONGTYPE, an error in a script). An error about the server's state fails the whole batch instead.
    */
   readonly replies: readonly Reply[];
   /** The number of servers that have the write. It is at least the batch's `copies`, and 1 if the batch did not wait. */
   readonly copies: number;
-  /**
-   * The incarnation of the link that executed the whole batch. It is 0 if parts were resent; the caller must then cache nothing.
-   */
-  readonly incarnation: number;
   readonly error?: undefined;
 }
 
@@ -60,8 +56,6 @@ export interface ReadAnswer {
   readonly ageMs: number;
   /** The replica that answered; absent when it was the primary. */
   readonly replica?: string;
-  /** Set if a primary has redirected some of the commands, which then ran after the others. */
-  readonly isReordered?: boolean;
   readonly error?: undefined;
 }
 
@@ -77,13 +71,6 @@ export interface Primary {
   readonly slots: readonly (readonly [first: number, last: number])[];
   /** A hash tag, without braces, that maps to one of its slots. A key with this tag is stored on this server. */
   readonly tag: string;
-  /**
-   * Sends commands to this server only, without following redirections or retrying.
-   *
-   * @returns the replies in order, including error replies
-   * @throws {ServerError} if the server could not be reached, or, with `isInDoubt`, if the link broke
-   */
-  call(commands: Uint8Array, count: number, options?: CallOptions): Promise<readonly Reply[]>;
 }
 
 /** From where to read. */
@@ -106,7 +93,7 @@ export type BreakerState = "closed" | "open" | "half-open";
 /** Statistics of the connections to one server. */
 export interface ServerUse {
   readonly name: string;
-  /** Whether these connections carry {@link Servers.send} or reads and calls. A primary has separate connections for each. */
+  /** Whether these connections carry {@link Servers.send} or reads. A primary has separate connections for each. */
   readonly purpose: "write" | "read";
   readonly breaker: BreakerState;
   /** The number of open connections, out of `connectionsMax`. */
@@ -125,7 +112,7 @@ export interface ServerUse {
 
 /** Events of the servers. */
 export interface ServersEvents {
-  /** The link or the primary of some slots has been replaced, so their incarnations have changed. */
+  /** The link or the primary of some slots has been replaced. */
   readonly changed: [];
 }
 
@@ -148,21 +135,11 @@ export interface Servers extends AsyncDisposable {
   /** Like {@link send}, for read-only batches. A read from replicas falls back to the primary if no replica responds. */
   read(batches: readonly ReadBatch[], options?: ReadOptions): Promise<readonly ReadOutcome[]>;
 
-  /**
-   * Returns a number that identifies the slot's current link, by default the write link. The number changes whenever the slot's
-   * primary or the socket to it is replaced. It is 0 while there is no link, or the slot is stranded.
-   */
-  incarnation(slot: number, purpose?: "write" | "read"): number;
+  /** Whether there is an open link for writes to a slot, and the slot is not stranded. */
+  isConnected(slot: number): boolean;
 
   /** Returns the current primaries, ordered by their first slots. */
   primaries(): readonly Primary[];
-
-  /**
-   * Runs a task for all primaries concurrently.
-   *
-   * @throws the first error of a task, after all tasks have settled
-   */
-  forEachPrimary<T>(task: (primary: Primary) => Promise<T>): Promise<T[]>;
 
   /** Returns the facts of the primaries, as of the last refresh. */
   facts(): readonly ServerFacts[];
@@ -198,7 +175,7 @@ export interface ServersStatus
     Servers,
     "deployment" | "facts" | "clockSkewMs" | "topologyRefusal" | "strandedSlots" | "use"
   > {
-  primaries(): readonly Omit<Primary, "call">[];
+  primaries(): readonly Primary[];
   on(event: keyof ServersEvents, listener: () => void): unknown;
   off(event: keyof ServersEvents, listener: () => void): unknown;
 }

@@ -1,8 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { StoreError } from "@mon/store";
-import type { PrimarySlots, ServerCommands } from "./server-commands.ts";
+import type { ServerCommands } from "./server-commands.ts";
 import { ServerError } from "./server-error.ts";
+import type { Primary } from "./servers.ts";
 import { slotOf } from "./slot.ts";
+import { hasSlot } from "./topology.ts";
 
 /** How a store arranges its keys. `packed` is compact and fast; `plain` is JSON that other programs can read. */
 export type RedisLayout = "packed" | "plain";
@@ -333,7 +335,7 @@ export class StoreMarks {
   }
 
   /** Marks primaries, and returns the store id in their marks. If another broker marked them first, its id wins. */
-  async #set(primaries: readonly PrimarySlots[], store: string): Promise<string> {
+  async #set(primaries: readonly Primary[], store: string): Promise<string> {
     if (primaries.length === 0) return store;
     const { servers, keyOf, cluster, newStoreId } = this.#deps;
     const mark = encoded({
@@ -392,14 +394,13 @@ export class StoreMarks {
 }
 
 /** Returns the names of the primaries that serve any of some tags. */
-export function namesOf(primaries: readonly PrimarySlots[], tags: readonly string[]): string[] {
+export function namesOf(primaries: readonly Primary[], tags: readonly string[]): string[] {
   return primaries.filter((primary) => tags.some((tag) => hasTag(primary, tag))).map(({ name }) => name);
 }
 
 /** Whether a primary serves the slot of a tag. */
-export function hasTag({ slots }: PrimarySlots, tag: string): boolean {
-  const slot = slotOf(tag);
-  return slots.some(([first, last]) => first <= slot && slot <= last);
+export function hasTag({ slots }: Primary, tag: string): boolean {
+  return hasSlot(slots, slotOf(tag));
 }
 
 /** Serializes a mark. The order of the keys is fixed, because the update script compares marks as strings. */

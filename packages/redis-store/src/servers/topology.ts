@@ -1,11 +1,17 @@
 import type { ServerAddress } from "../wire/link.ts";
-import { slotCount } from "./servers.ts";
+import { nameOf } from "./server-links.ts";
+import { type Primary, slotCount } from "./servers.ts";
+import { tagOf } from "./slot.ts";
 
 /** A range of slots, both ends included. */
 export type SlotRange = readonly [first: number, last: number];
 
 export function hasSlot(ranges: readonly SlotRange[], slot: number): boolean {
   return ranges.some(([first, last]) => first <= slot && slot <= last);
+}
+
+export function primaryAt(address: ServerAddress, slots: readonly SlotRange[]): Primary {
+  return { address, name: nameOf(address), slots, tag: tagOf(slots[0]![0]) };
 }
 
 /** A primary with its slots and replicas. */
@@ -15,8 +21,6 @@ export interface Shard {
   /** The replicas that are down, and could be promoted when they are back. */
   readonly absentReplicas?: readonly ServerAddress[];
   readonly slots: readonly SlotRange[];
-  /** Increases with each promotion. The same address with another epoch has been a replica in between. */
-  readonly epoch: number;
 }
 
 /** The assignment of slots to servers, as one server sees it. */
@@ -43,7 +47,6 @@ export function singleShard(
     replicas,
     ...(absentReplicas.length > 0 && { absentReplicas }),
     slots: allSlots,
-    epoch,
   };
   return { shards: [shard], epoch, isAgreed };
 }
@@ -92,7 +95,6 @@ export function shardsFromNodes(
       replicas: replicas.flatMap(({ address }) => address ?? []),
       ...(absentReplicas.length > 0 && { absentReplicas }),
       slots: node.slots,
-      epoch: node.epoch,
     });
   }
   return shards.sort((a, b) => a.slots[0]![0] - b.slots[0]![0]);

@@ -4,7 +4,8 @@ import type { ServerAddress } from "../wire/link.ts";
 import { type Copies, copiesOn } from "./copies.ts";
 import { InSyncReplicas } from "./in-sync-replicas.ts";
 import { type Info, infoFrom } from "./inspection.ts";
-import type { PrimarySlots, ServerCommands } from "./server-commands.ts";
+import type { ServerCommands } from "./server-commands.ts";
+import type { Primary } from "./servers.ts";
 
 /** What a store demands of its servers before it acknowledges a write. */
 export interface WritePolicy {
@@ -203,7 +204,7 @@ export class WriteGuard {
     if (replies !== undefined) await this.#update(primary, infoFrom(replies.join("\r\n")));
   }
 
-  async #update({ name, tag, address }: PrimarySlots, info: Info): Promise<void> {
+  async #update({ name, tag, address }: Primary, info: Info): Promise<void> {
     const { isPrimary, onReplicaLost, onEvictedKeys } = this.#deps;
     const runId = info.get("run_id") ?? "";
     const known = this.#states.get(name);

@@ -5,6 +5,7 @@ import { type LateWrite, LateWrites } from "./late-writes.ts";
 import { evenWhenFull } from "./script.ts";
 import { pairsOf, type ServerCommands } from "./server-commands.ts";
 import { slotOf } from "./slot.ts";
+import { hasSlot } from "./topology.ts";
 
 /** The last write mark that a process has set on each server. The next process uses it to detect data lost in between. */
 export interface LastWrites {
@@ -361,9 +362,7 @@ export class WriteMarks {
   async #note(tag: string, range: TimeRange): Promise<void> {
     const { servers, gapsKey, onGap } = this.#deps;
     const slot = slotOf(tag);
-    const primary = servers
-      .primaries()
-      .find(({ slots }) => slots.some(([first, last]) => first <= slot && slot <= last));
+    const primary = servers.primaries().find(({ slots }) => hasSlot(slots, slot));
     const gap: Gap = { ...range, slots: primary?.slots ?? [], server: primary?.name ?? "" };
     const known = this.#gaps.get(tag) ?? [];
     onGap(gap);
@@ -407,11 +406,7 @@ function gapFrom(text: string): Gap[] {
 
 /** Whether a gap overlaps a time range of a slot. */
 export function touches(gap: Gap, slot: number | undefined, { startMs, endMs }: TimeRange): boolean {
-  return (
-    gap.startMs <= endMs &&
-    gap.endMs >= startMs &&
-    (slot === undefined || gap.slots.some(([first, last]) => first <= slot && slot <= last))
-  );
+  return gap.startMs <= endMs && gap.endMs >= startMs && (slot === undefined || hasSlot(gap.slots, slot));
 }
 
 export function describeGap({ startMs, endMs, server }: Gap): string {

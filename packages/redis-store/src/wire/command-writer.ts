@@ -34,20 +34,6 @@ export class CommandWriter {
     return this;
   }
 
-  /** Appends bytes that are already encoded as RESP: arguments, or whole commands. They are not counted in {@link commands}. */
-  encoded(bytes: Uint8Array): this {
-    this.#reserve(bytes.length);
-    this.#bytes.set(bytes, this.#length);
-    this.#length += bytes.length;
-    return this;
-  }
-
-  /** Appends `count` whole commands that are already encoded. */
-  whole(bytes: Uint8Array, count: number): this {
-    this.#commands += count;
-    return this.encoded(bytes);
-  }
-
   /** Appends a binary argument. */
   bytes(argument: Uint8Array): this {
     this.#reserve(argument.length + 20);

@@ -10,13 +10,10 @@ export class FickleLink {
   readonly #send: Servers["send"];
   readonly #random: () => number;
   readonly #late: (readonly SlotBatch[])[] = [];
-  #cuts = 0;
 
   constructor(servers: Servers, random: () => number) {
     this.#send = servers.send.bind(servers);
     this.#random = random;
-    const incarnation = servers.incarnation.bind(servers);
-    servers.incarnation = (slot, purpose) => 1_000 * incarnation(slot, purpose) + this.#cuts;
     servers.send = (batches) => this.#pass(batches);
   }
 
@@ -29,23 +26,16 @@ export class FickleLink {
   }
 
   async #pass(batches: readonly SlotBatch[]): Promise<readonly SlotOutcome[]> {
-    const cuts = this.#cuts;
     const isCut = this.#random() < 0.1;
     const isSlow = this.#random() < 0.3;
     if (isCut) {
-      this.#cuts++;
       const fate = this.#random();
       if (fate < 0.4) this.#late.push(batches);
       else if (fate < 0.7) await this.#send(batches);
       return batches.map(() => ({ error: cut() }));
     }
     if (isSlow) for (let turns = 0; turns < 20; turns++) await nextTurn();
-    const outcomes = await this.#send(batches);
-    return outcomes.map((outcome) =>
-      outcome.error !== undefined
-        ? outcome
-        : { ...outcome, incarnation: isSlow ? 0 : 1_000 * outcome.incarnation + cuts },
-    );
+    return await this.#send(batches);
   }
 }
 

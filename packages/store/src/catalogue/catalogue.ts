@@ -28,16 +28,10 @@ import { keySteps, lookSteps, StepBudget, turnSteps } from "./turns.ts";
 /** Series lists remembered for each host. A host that sends more of them costs a decode for each report. */
 const seriesListsPerHost = 8;
 
-/** The approximate memory use of a host, with what its store keeps for it, and of a series with many labels, in bytes. */
+/** The approximate memory use of a host, with what its store keeps for it, in bytes. */
 const hostBytes = 900;
-const seriesBytes = 700;
 /** The additional memory for each host that has a series: the newest value, and an entry in two lists. */
 const hostSeriesBytes = 24;
-
-/** Estimates what a host with this many series adds to {@link Catalogue.memoryBytes}. */
-export function hostMemoryBytes(series: number): number {
-  return hostBytes + series * (seriesBytes + hostSeriesBytes);
-}
 
 /** The result of observing a fragment. */
 export interface Observation {

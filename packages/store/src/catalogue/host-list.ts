@@ -7,16 +7,10 @@ import { itemsOf } from "./postings.ts";
 
 /**
  * Returns a page of a catalogue's hosts, sorted by id. O(log hosts + page), plus O(hosts) once after hosts were added. Evicted
- * hosts have empty metadata here; {@link listHostsWhole} loads it.
- *
- * @param skipped - hosts in memory to leave out
+ * hosts have empty metadata here; {@link listMatchingHosts} loads it.
  */
-export function listHosts(
-  catalogue: Catalogue,
-  request: HostsRequest,
-  skipped?: ReadonlySet<string>,
-): HostEntry[] {
-  return pageOfHosts(catalogue, request, catalogue.hostIds(), skipped);
+export function listHosts(catalogue: Catalogue, request: HostsRequest): HostEntry[] {
+  return pageOfHosts(catalogue, request, catalogue.hostIds());
 }
 
 /** @param ids - the hosts in memory that may be listed, sorted */
@@ -24,7 +18,6 @@ function pageOfHosts(
   catalogue: Catalogue,
   { prefix = "", after, limit, seenSinceMs }: HostsRequest,
   ids: readonly string[],
-  skipped?: ReadonlySet<string>,
 ): HostEntry[] {
   if (!Number.isInteger(limit) || limit < 1)
     throw new RangeError(`expected a limit of at least 1, got ${limit}`);
@@ -39,7 +32,7 @@ function pageOfHosts(
   const since =
     seenSinceMs === undefined ? undefined : { startMs: seenSinceMs, endMs: Number.MAX_SAFE_INTEGER };
   const isRecent = since && ((hostId: string): boolean => catalogue.evicted.isWithin(hostId, since));
-  const inMemory = pageOf(ids, skipped && ((hostId) => !skipped.has(hostId)));
+  const inMemory = pageOf(ids);
   const evicted = since === undefined ? catalogue.evicted.ids() : catalogue.evicted.candidates(since);
   const page = merged(inMemory, pageOf(evicted, isRecent)).slice(0, limit);
   return page.map((hostId) => {
@@ -58,19 +51,9 @@ function pageOfHosts(
   });
 }
 
-/** As {@link listHosts}, but also loads the metadata of evicted hosts. */
-export async function listHostsWhole(
-  catalogue: Catalogue,
-  request: HostsRequest,
-  archive: HostArchive,
-  skipped?: ReadonlySet<string>,
-): Promise<HostEntry[]> {
-  return await withMetadata(catalogue, listHosts(catalogue, request, skipped), archive);
-}
-
 /**
- * As {@link listHostsWhole}, but leaves out most hosts in memory that lack a series for the request's matchers. The catalogue must know
- * all series of these hosts, so no other process may write them.
+ * As {@link listHosts}, but also loads the metadata of evicted hosts, and leaves out most hosts in memory that lack a series for the
+ * request's matchers.
  */
 export async function listMatchingHosts(
   catalogue: Catalogue,

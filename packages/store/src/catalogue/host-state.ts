@@ -109,10 +109,6 @@ export class HostState {
     this.#unlisted?.delete(key);
   }
 
-  clearUnlisted(): void {
-    this.#unlisted = undefined;
-  }
-
   /** The host's retired series, which {@link HostState.series} lacks; undefined if none has retired. */
   get retired(): RetiredSeries | undefined {
     return this.#retiredByHost?.get(this.hostId);

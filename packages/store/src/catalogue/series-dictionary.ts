@@ -468,15 +468,6 @@ export class SeriesDictionary {
     return slots.reverse();
   }
 
-  /**
-   * Discards all last values but keeps the slots, so that {@link update} accepts older values. The caller must then remove the slots
-   * that got no value, with {@link since}.
-   */
-  clearValues(): void {
-    this.#block.floats.fill(Number.NEGATIVE_INFINITY, this.#lastMsAt, this.#lastMsAt + this.#size);
-    this.#oldest = -1;
-  }
-
   /** Compares samples with the last values of their slots, as `compareWithLastValues` does. Samples without a slot are skipped. */
   compareWithLast(
     { count, slots, words }: SampleSlots,

@@ -1,5 +1,5 @@
 import { tag } from "./tag.ts";
-import { fieldEnd, isZero, varintEnd } from "./wire-walk.ts";
+import { fieldEnd, varintEnd } from "./wire-walk.ts";
 
 /** Bytes that a value takes with its tag: canonical bytes leave it out when it is 0 (R2). */
 const valueBytes = 9;
@@ -61,45 +61,4 @@ export class SampleFrame {
     }
     return from === values.length ? target.subarray(0, to) : undefined;
   }
-}
-
-/** Samples whose values have been taken out. */
-export interface StrippedSamples {
-  /** The bytes of their {@link SampleFrame}, if they were canonical and had no flags. */
-  readonly bytes: Uint8Array;
-  /** Which of them had a value, as {@link SampleFrame.fill} takes it. */
-  readonly presence: Uint8Array;
-}
-
-/**
- * The reverse of {@link SampleFrame.fill}. It decodes no text, and checks only what it removes, so the result is valid if it equals
- * the bytes of a valid frame. O(bytes).
- *
- * @returns undefined when the bytes are found not to be canonical
- */
-export function stripValues(source: Uint8Array): StrippedSamples | undefined {
-  const bytes = new Uint8Array(source);
-  const presence: number[] = [];
-  let to = 0;
-  for (let i = 0, start = 0; start < source.length; i++) {
-    const end = fieldEnd(source, start);
-    const fields = varintEnd(source, start + 1);
-    const nameEnd = fieldEnd(source, fields);
-    if (source[start] !== tag.samples || end > source.length || nameEnd > end) return undefined;
-    const hasValue = nameEnd < end && source[nameEnd] === tag.value;
-    const rest = hasValue ? nameEnd + valueBytes : nameEnd;
-    if (rest > end || (hasValue && isZero(source, nameEnd + 1))) return undefined;
-    if (i % 8 === 0) presence.push(0);
-    if (hasValue) presence[i >>> 3]! |= 0x80 >>> (i & 7);
-    bytes[to++] = tag.samples;
-    let size = nameEnd - fields + end - rest;
-    for (; size >= 0x80; size >>>= 7) bytes[to++] = (size & 0x7f) | 0x80;
-    bytes[to++] = size;
-    bytes.copyWithin(to, fields, nameEnd);
-    to += nameEnd - fields;
-    bytes.copyWithin(to, rest, end);
-    to += end - rest;
-    start = end;
-  }
-  return { bytes: bytes.subarray(0, to), presence: Uint8Array.from(presence) };
 }
