@@ -2,16 +2,13 @@ import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import process from "node:process";
-import { setTimeout as sleep } from "node:timers/promises";
-import { type Client, createClient } from "@connectrpc/connect";
-import { createGrpcTransport } from "@connectrpc/connect-node";
 import type { HashRing } from "@mon/hashring";
 import { LevelStore } from "@mon/level-store";
-import { AdminService, type GetRingResponse } from "@mon/proto";
 import { blockMs } from "@mon/store";
 import { freePort } from "../../harness/free-port.ts";
 import { ringOf } from "../cluster/bench-cluster.ts";
 import { LoadProcess } from "../load-process.ts";
+import { untilFormed, untilRing } from "../ring.ts";
 import { type LogLine, type RunningBroker, startBroker } from "../server.ts";
 import type { History, PackedHour } from "./histories.ts";
 
@@ -37,8 +34,6 @@ const hosts = 1_000;
 const partitionsAtATime = 32;
 /** How long a broker may be down in this benchmark before the others recreate its copies. */
 export const waitedSeconds = 30;
-/** The number of consecutive failed status requests after which the benchmark gives up. */
-const unansweredMax = 100;
 const load = { reports: 100, batchesPerSecond: 10, windowMs: 10_000 } as const;
 
 /**
@@ -83,8 +78,8 @@ export async function watchHealing(
   const running = await Promise.all(nodeIds.map((_, index) => start(index)));
   for (const broker of running) stack.use(broker);
   const [taker, , victim] = running;
-  const admin = adminOf(taker!);
-  await until(admin, ({ ring: now, pending }) => now?.members.length === 3 && pending === undefined);
+  const url = `http://127.0.0.1:${taker!.port}`;
+  await untilRing(url, ({ ring: now, pending }) => now?.members.length === 3 && pending === undefined);
   progress("killing one of them");
   copiedBytes = 0;
   await using reporters = new LoadProcess();
@@ -110,10 +105,10 @@ export async function watchHealing(
   reported.catch(() => {});
   const killedMs = performance.now();
   process.kill(victim!.pid, "SIGKILL");
-  const copying = await until(admin, ({ pending }) => pending !== undefined);
+  const copying = await untilRing(url, ({ pending }) => pending !== undefined);
   const beganMs = performance.now();
-  await until(
-    admin,
+  await untilRing(
+    url,
     ({ ring: now, pending }) =>
       pending === undefined && now?.epoch !== copying.ring?.epoch && now?.members.length === 2,
   );
@@ -143,34 +138,8 @@ async function formCluster(
   await using first = await start(0, ["--bootstrap"]);
   await using _second = await start(1, ["--join", `127.0.0.1:${seedPort}`]);
   await using _third = await start(2, ["--join", `127.0.0.1:${seedPort}`]);
-  const { ring } = await until(
-    adminOf(first),
-    ({ ring: now, pending, uncleared }) =>
-      now?.members.length === 3 && pending === undefined && uncleared.length === 0,
-  );
+  const { ring } = await untilFormed(`http://127.0.0.1:${first.port}`, 3);
   return ringOf(ring);
-}
-
-function adminOf({ port }: RunningBroker): Client<typeof AdminService> {
-  return createClient(AdminService, createGrpcTransport({ baseUrl: `http://127.0.0.1:${port}` }));
-}
-
-/** Polls the ring until the predicate holds. */
-async function until(
-  admin: Client<typeof AdminService>,
-  isWanted: (answer: GetRingResponse) => boolean,
-): Promise<GetRingResponse> {
-  for (let unanswered = 0; ; ) {
-    try {
-      const answer = await admin.getRing({}, { timeoutMs: 10_000 });
-      if (isWanted(answer)) return answer;
-      unanswered = 0;
-    } catch (error) {
-      unanswered += 1;
-      if (unanswered === unansweredMax) throw error;
-    }
-    await sleep(200);
-  }
 }
 
 /**

@@ -10,6 +10,7 @@ import { whole } from "../figures.ts";
 import { Program } from "../install/program.ts";
 import { installedPackage } from "../installed.ts";
 import { integerOption } from "../options.ts";
+import { untilFormed } from "../ring.ts";
 import { markdownTable } from "../table.ts";
 import { ShapeRequests } from "./requests.ts";
 import { audit } from "./run.ts";
@@ -26,6 +27,7 @@ usage: npm run bench -- overload --cgroups <list> [options]
   --shapes <list>     those of "bench -- shapes" (default all)
   --scale <n>         multiplies the sizes, which are about ten times what one broker holds in 512 MiB (default 1)
   --rounds <n>        reports of each source (default 3)
+  --set <key=value>   a setting of the brokers; may be repeated. Brokers that share few cores need a longer query.timeoutMs
   --installed <dir>   the folder of an installed package; by default this checkout is built
   --help              shows this`;
 
@@ -47,6 +49,7 @@ const { values } = parseArgs({
     shapes: { type: "string", default: Object.keys(counts).join() },
     scale: { type: "string", default: "1" },
     rounds: { type: "string", default: "3" },
+    set: { type: "string", multiple: true },
     installed: { type: "string" },
     help: { type: "boolean", default: false },
   },
@@ -67,6 +70,7 @@ async function main(cgroups: readonly string[]): Promise<void> {
   for (const name of values.shapes.split(",").map(caseNameOf)) {
     console.error(name);
     rows.push(await overload(name, installed, cgroups));
+    console.error(rows.at(-1)!.join(", "));
   }
   console.log(
     markdownTable(
@@ -84,6 +88,8 @@ async function overload(name: CaseName, installed: string, cgroups: readonly str
   await using temp = await TempDirectory.create();
   await using stack = new AsyncDisposableStack();
   const peerPorts = await freePorts(cgroups.length);
+  const settings = (values.set ?? []).flatMap((setting) => ["--set", setting]);
+  const common = ["--grpc-port", "0", "--http-port", "0", ...settings];
   const start = (isNew: boolean): Promise<Broker[]> =>
     Promise.all(
       cgroups.map(async (cgroup, i) => {
@@ -95,7 +101,7 @@ async function overload(name: CaseName, installed: string, cgroups: readonly str
           `${peerPorts[i]}`,
           ...(isNew ? joining : []),
         ];
-        const own = ["--data-dir", path.join(temp.path, `${i}`), "--grpc-port", "0", "--http-port", "0"];
+        const own = ["--data-dir", path.join(temp.path, `${i}`), ...common];
         const args = cgroups.length === 1 ? own : [...own, ...cluster];
         const program = stack.use(new Program(installed, "mon-broker", args, { cgroup }));
         const urls = await program.listening();
@@ -104,6 +110,7 @@ async function overload(name: CaseName, installed: string, cgroups: readonly str
       }),
     );
   const brokers = await start(true);
+  if (brokers.length > 1) await untilFormed(brokers[0]!.grpc, brokers.length);
   const destination = new Destination(
     shape,
     brokers.map(({ grpc, http }) => (name === "agents" ? grpcTo(grpc, shape) : remoteWriteTo(http))),

@@ -22,7 +22,8 @@ export interface ShapeCost {
 }
 
 const idleMs = 10_000;
-const queryTimeoutMs = 60_000;
+/** It only ends the wait for a server that hangs, because both have a timeout of their own. */
+const queryTimeoutMs = 300_000;
 
 /** Sends a load to all subjects at once, and then queries and audits one after another. */
 export async function runShape(
