@@ -50,3 +50,21 @@ it("names each partition once where some have hundreds of chunks, and others one
   );
   expect(await collect(store.partitions())).toEqual(partitions.toSorted(comparePartitions));
 });
+
+it("names the partitions of a large fleet in order, although some start together, and joins its targets", async () => {
+  await using store = await openStore(await temporaryDirectory());
+  const hostIds = Array.from({ length: 10_001 }, (_, i) => `device-${(i * 7_919) % 10_007}`);
+  await store.write(hostIds.map((hostId) => report(hostId, t0, { up: 1 })));
+  await flushAll(store);
+  const partitions = hostIds
+    .map((hostId) => ({ hostId, blockStartMs: blockStart(hostId, t0) }))
+    .sort(comparePartitions);
+  const tied = partitions.findIndex((one, i) => one.blockStartMs === partitions[i + 1]?.blockStartMs);
+  expect(tied).toBeGreaterThan(-1);
+  expect(await collect(store.partitions())).toEqual(partitions);
+  expect(await collect(store.partitions(partitions[tied]))).toEqual(partitions.slice(tied + 1));
+
+  const range = { startMs: t0, endMs: t0 };
+  expect(await store.targets({ range, joinsPlainTargets: true })).toEqual([{ hostId: "*", labels: [] }]);
+  expect(await store.targets({ range })).toHaveLength(hostIds.length);
+});

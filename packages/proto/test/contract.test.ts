@@ -280,6 +280,7 @@ describe("services", () => {
       "mon.v1.ReplicaService/GivePieces unary",
       "mon.v1.ReplicaService/ListHourChecksums unary",
       "mon.v1.ReplicaService/ListLosses unary",
+      "mon.v1.ReplicaService/ListPartitionChecksums unary",
       "mon.v1.ReplicaService/ListPartitions unary",
       "mon.v1.ReplicaService/ListReplicaHosts unary",
       "mon.v1.ReplicaService/ListReplicaMetrics unary",

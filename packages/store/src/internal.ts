@@ -162,6 +162,12 @@ export { joinRuns } from "./read/join-runs.ts";
 export type { MemoryAccount } from "./read/memory-account.ts";
 export { type MeteredReads, meteredReads, type OpenAccount } from "./read/metered-reads.ts";
 export { type PackedRuns, packRuns, type RunSamples, unpackRuns } from "./read/packed-runs.ts";
+export {
+  hasJoinedTargets,
+  joinPlainTargets,
+  separateTargetsMax,
+  withoutJoinedTargets,
+} from "./read/plain-targets.ts";
 export { type Reduction, reductionKinds, samplesIn, usefulReduction } from "./read/reduction.ts";
 export { RunJoiner } from "./read/run-joiner.ts";
 export { nextFall, SamplePicker, type SampleSpan } from "./read/sample-picker.ts";
@@ -198,6 +204,7 @@ export {
   wholeSeriesOf,
   withoutPartLabel,
 } from "./sample/histogram-part.ts";
+export { isHostId } from "./sample/host-id.ts";
 export { Layout, Layouts, layoutHash } from "./sample/layout.ts";
 export { noInstance, SampleFlag, type ValueBits } from "./sample/sample.ts";
 export { SampleFrame } from "./sample/sample-frame.ts";

@@ -82,6 +82,8 @@ export interface SeriesSelector {
   readonly isForLatest?: boolean | undefined;
   /** Lets `QueryShortcuts.targets` give undefined instead of more targets than this. */
   readonly targetsMax?: number | undefined;
+  /** Lets `QueryShortcuts.targets` give the host id `*` for all targets whose `instance` in PromQL is their host's id. */
+  readonly joinsPlainTargets?: boolean | undefined;
   /** Lets `series` omit the series whose samples the store has handed over to others. */
   readonly skipsEmpty?: boolean | undefined;
   /** Lets `Inventory.metrics` give any entries that together have the label names of the selected series. */
@@ -188,7 +190,7 @@ export interface HostRuns {
   readonly missing: readonly string[];
   /**
    * The targets of the whole selection, from a store that knows them before it reads samples. Only the first result has them. They
-   * show in advance whether series of different hosts can have equal labels.
+   * show in advance whether series of different hosts can have equal labels. Very many may be joined, as by `joinsPlainTargets`.
    */
   readonly targets?: readonly SeriesTarget[] | undefined;
   /** Like `targets`, but the store may leave out a value of `instance`, as PromQL shows it, unless two of its targets share a metric. */

@@ -43,3 +43,15 @@ it("gets the values of a label from another broker's index, also if they fill se
   expect(await valuesOf("pod")).toEqual(values.toSorted());
   expect(await valuesOf("absent")).toEqual([]);
 });
+
+it("gets one target for a large fleet of another broker, if it accepts that", async () => {
+  const fleet = Array.from({ length: 10_001 }, (_, i) => ({ hostId: `web-${i}`, labels: [] }));
+  const pod = { hostId: "node-1", labels: [{ name: "instance", value: "pod:80" }] };
+  const peer = peerWith({ targets: async () => [...fleet, pod] });
+  const hostIdsOf = async (joinsPlainTargets: boolean) => {
+    const reply = await peer.series({ epoch: 3, selector: { joinsPlainTargets }, acceptsTargets: true });
+    return reply.status === "ok" ? (await collect(reply.value)).map(({ hostId }) => hostId) : [];
+  };
+  expect(await hostIdsOf(true)).toEqual(["*", "node-1"]);
+  expect(await hostIdsOf(false)).toHaveLength(10_002);
+});

@@ -2,7 +2,7 @@ import { Labels, queryInstant, queryRange, type SeriesSamples } from "@mon/promq
 import { hostLabels } from "@mon/promql/internal";
 import { type QueryView, StoreSource } from "@mon/query";
 import { fragmentFromSamples, type HostRuns, Kind, MemoryStore } from "@mon/store";
-import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store/internal";
+import { hourlyRuleHostId, joinPlainTargets, noInstance, ruleHostPrefix } from "@mon/store/internal";
 import fc from "fast-check";
 import { assert, beforeAll, describe, expect, it, vi } from "vitest";
 import { HostSeriesSource } from "../src/series/host-series-source.ts";
@@ -163,6 +163,23 @@ describe("series with equal labels", () => {
     };
   }
 
+  /** A view that joins its plain targets, as a store does if it has very many. */
+  function joining(view: QueryView): QueryView {
+    return {
+      ...view,
+      async *select(selector) {
+        for await (const host of view.select(selector))
+          yield { ...host, targets: host.targets && joinPlainTargets(host.targets) };
+      },
+      async targets(selector) {
+        const targets = [];
+        for await (const { hostId, series } of view.series(selector))
+          for (const { labels } of series) targets.push({ hostId, labels });
+        return selector.joinsPlainTargets ? joinPlainTargets(targets) : targets;
+      },
+    };
+  }
+
   async function withoutFiller(batches: AsyncIterable<readonly SeriesSamples[]>): Promise<SeriesSamples[]> {
     const all: SeriesSamples[] = [];
     for await (const batch of batches)
@@ -200,6 +217,8 @@ describe("series with equal labels", () => {
     const reading = fc.record({
       isLarge: fc.boolean(),
       isLent: fc.boolean(),
+      isJoined: fc.boolean(),
+      hasOneForm: fc.boolean(),
       lastOnly: fc.boolean(),
       isMatched: fc.boolean(),
       untilMs: fc.integer({ min: 3, max: 6 }),
@@ -207,8 +226,9 @@ describe("series with equal labels", () => {
     const property = fc.asyncProperty(
       fc.array(sample, { maxLength: 30, size: "max" }),
       reading,
-      async (samples, how) => {
-        const { isLarge, isLent, lastOnly, isMatched, untilMs } = how;
+      async (drawn, how) => {
+        const { isLarge, isLent, isJoined, hasOneForm, lastOnly, isMatched, untilMs } = how;
+        const samples = drawn.filter(({ instance }) => !hasOneForm || instance !== "");
         const expected = new Map<string, Map<number, number>>();
         for (const { hostId, instance, atMs, value } of samples.toSorted(
           (a, b) => a.atMs - b.atMs || a.value - b.value,
@@ -220,9 +240,9 @@ describe("series with equal labels", () => {
         const matchers = isMatched ? [{ label: "instance", type: "=~", value: ".*" } as const] : [];
         const request = { ...everything, matchers, untilMs, lastOnly };
         const sized = isLarge ? large(view) : view;
-        const found = await withoutFiller(
-          isLent ? sourceOf(lending(sized)).lend(request) : sourceOf(sized).select(request),
-        );
+        const lent = isLent ? lending(sized) : sized;
+        const source = sourceOf(isJoined ? joining(lent) : lent);
+        const found = await withoutFiller(isLent ? source.lend(request) : source.select(request));
         const shown = (points: readonly unknown[]): string => `${points.slice(lastOnly ? -1 : 0)}`;
         expect(
           found

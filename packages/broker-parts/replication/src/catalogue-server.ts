@@ -1,11 +1,13 @@
 import type { MetricEntry } from "@mon/store";
 import { compileMatchers, type HostLatest, type HostSeries, type Series } from "@mon/store";
-import type {
-  Inventory,
-  MeteredReads,
-  QueryShortcuts,
-  SeriesTarget,
-  StatsReporter,
+import {
+  type Inventory,
+  joinPlainTargets,
+  type MeteredReads,
+  type QueryShortcuts,
+  type SeriesTarget,
+  type StatsReporter,
+  separateTargetsMax,
 } from "@mon/store/internal";
 import type {
   CataloguePeer,
@@ -45,9 +47,9 @@ export class CatalogueServer implements CataloguePeer {
       const values = label === undefined ? undefined : await reads.labelValues(label, selector);
       if (values !== undefined) return valuesAsSeries(label!, values);
       const targets = acceptsTargets === true ? await reads.targets(selector) : undefined;
-      return targets === undefined
-        ? reads.series({ ...selector, skipsEmpty: true })
-        : targetsAsSeries(targets);
+      if (targets === undefined) return reads.series({ ...selector, skipsEmpty: true });
+      const isJoined = selector.joinsPlainTargets && targets.length > separateTargetsMax;
+      return targetsAsSeries(isJoined ? joinPlainTargets(targets) : targets);
     });
   }
 

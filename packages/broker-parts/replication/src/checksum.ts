@@ -1,6 +1,20 @@
 import { blockMs, FoldedSum, type Partition } from "@mon/store";
 import type { ReplicaStore } from "./replica-store.ts";
 
+/** Returns the stored checksum of each partition, without decoding samples. @param partitions - in the order of `comparePartitions` */
+export async function storedChecksums(
+  store: Pick<ReplicaStore, "checksums">,
+  partitions: readonly Partition[],
+): Promise<bigint[]> {
+  const checksums: bigint[] = [];
+  for (const [hour, ofHour] of Map.groupBy(partitions, (one) => Math.floor(one.blockStartMs / blockMs))) {
+    const hostIds = ofHour.map(({ hostId }) => hostId);
+    const boundsMs = [hour * blockMs, (hour + 1) * blockMs];
+    for (const checksum of await store.checksums({ hostIds, boundsMs })) checksums.push(checksum);
+  }
+  return checksums;
+}
+
 /**
  * Computes the checksum of a partition: the {@link FoldedSum} of its samples (R26). Two members with the same samples get the
  * same checksum, however they have packed them. O(samples), unless the store has cached it.

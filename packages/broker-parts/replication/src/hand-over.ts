@@ -7,6 +7,7 @@ import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import { isGone, oldHolders } from "./old-holders.ts";
 import { groupPartitions, inCopyOrder, partitionsPerTurn } from "./partition-groups.ts";
+import { partitionPages, partitionsPerPage } from "./partition-pages.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
@@ -42,7 +43,7 @@ export interface HandOverDeps {
 export interface HandOverOptions {
   /** Data older than this is not copied, in milliseconds. By default everything is copied. */
   readonly retentionMs?: number | (() => number);
-  /** Partitions listed in one message. Default 1,000. */
+  /** Partitions listed in one message. Default 16,384. */
   readonly pageSize?: number;
   /** Maximum partitions in one request. Default 64. */
   readonly groupMax?: number;
@@ -113,7 +114,7 @@ export class HandOver {
   constructor(deps: HandOverDeps, options: HandOverOptions = {}) {
     this.#deps = deps;
     this.#retentionMs = retentionOf(options);
-    this.#pageSize = options.pageSize ?? 1_000;
+    this.#pageSize = options.pageSize ?? partitionsPerPage;
     this.#groupMax = options.groupMax ?? 64;
     this.#groupsAtOnce = options.groupsAtOnce ?? 4;
   }
@@ -253,33 +254,25 @@ export class HandOver {
 
   /** Lists the partitions of a source that change owners and that this broker owns under the new ring. */
   async #moving(source: string, rings: Rings, change: RingChange): Promise<Partition[]> {
+    const { copier, nodeId, clusterTimeMs, breathe } = this.#deps;
     const placements = [new Placement(rings.ring), new Placement(change.ring)];
-    const moving: Partition[] = [];
-    for await (const partition of this.#list(source, change.ring.epoch)) {
-      const [before, after] = placements.map((one) =>
-        one.owners(partition.hostId, partition.blockStartMs).sort().join(),
-      );
-      if (before !== after) moving.push(partition);
-    }
-    return moving;
-  }
-
-  async *#list(source: string, epoch: number): AsyncGenerator<Partition> {
-    const { copier, nodeId, clusterTimeMs } = this.#deps;
     const request = {
-      epoch,
+      epoch: change.ring.epoch,
       owner: nodeId,
       keptFromMs: clusterTimeMs() - this.#retentionMs(),
       limit: this.#pageSize,
     };
-    let after: Partition | undefined;
-    for (;;) {
-      const from = after === undefined ? {} : { after };
-      const page = await copier.ask(source, (peer) => peer.partitions({ ...request, ...from }));
-      yield* page;
-      after = page.at(-1);
-      if (after === undefined || page.length < this.#pageSize) return;
+    const moving: Partition[] = [];
+    for await (const page of partitionPages(copier, source, request)) {
+      for (const [index, partition] of page.entries()) {
+        if ((index + 1) % partitionsPerTurn === 0) await breathe?.();
+        const [before, after] = placements.map((one) =>
+          one.owners(partition.hostId, partition.blockStartMs).sort().join(),
+        );
+        if (before !== after) moving.push(partition);
+      }
     }
+    return moving;
   }
 }
 

@@ -28,6 +28,7 @@ export { missedHolders } from "./missed-holders.ts";
 export { cursorAt } from "./partition-cursor.ts";
 export { PartitionHandoff } from "./partition-handoff.ts";
 export type {
+  ChecksumsRequest,
   GiveRequest,
   HeldPartition,
   HourChecksumsRequest,

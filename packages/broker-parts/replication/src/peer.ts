@@ -61,7 +61,7 @@ export interface PartitionsRequest extends OfEpoch {
   readonly owner: string;
   /** Lists only partitions that end after this time, so that expired data is not copied (R26). */
   readonly keptFromMs: number;
-  /** If set, lists only partitions that end at or before this time, and adds their checksums. */
+  /** If set, lists only partitions that end at or before this time, and adds their checksums. Only 0.5.0 sets it. */
   readonly closedBeforeMs?: number;
   /** The pagination cursor: the page starts after this partition. */
   readonly after?: Partition;
@@ -72,6 +72,14 @@ export interface PartitionsRequest extends OfEpoch {
 /** Requests the checksums of the partitions that start in a range, and that a member owns under the ring for writes. */
 export interface HourChecksumsRequest extends OfEpoch, TimeRange {
   readonly owner: string;
+}
+
+/** Requests one checksum for each of some partitions. */
+export interface ChecksumsRequest extends OfEpoch {
+  /** In the order of `comparePartitions`. */
+  readonly partitions: readonly Partition[];
+  /** Asks for `partitionChecksum`, which decodes the samples. The stored checksums cost far less, but can differ between equal copies. */
+  readonly isFolded: boolean;
 }
 
 /** A partition of which a member holds data. */
@@ -146,6 +154,8 @@ export interface Peer {
   partitions(request: PartitionsRequest): Promise<PeerReply<readonly HeldPartition[]>>;
   /** Lists the first hours of the range that have such partitions. The value is undefined if its store keeps no checksums. */
   hourChecksums(request: HourChecksumsRequest): Promise<PeerReply<readonly HourChecksum[] | undefined>>;
+  /** The value is undefined if the member is of a release without this call. */
+  checksums(request: ChecksumsRequest): Promise<PeerReply<readonly bigint[] | undefined>>;
   /** Returns the pieces that the caller lacks. The request lists those that it has. */
   pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>>;
   /** Returns which of the listed pieces are on disk. */

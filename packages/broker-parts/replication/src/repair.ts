@@ -1,7 +1,7 @@
 import { blockMs, type Partition, type TimeRange } from "@mon/store";
 import type { DamagedPart } from "@mon/store/internal";
 import { unknownChecksum } from "@mon/store/internal";
-import { partitionChecksum } from "./checksum.ts";
+import { partitionChecksum, storedChecksums } from "./checksum.ts";
 import { mayBeIncomplete } from "./completeness.ts";
 import type { Copier, CopyOptions } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
@@ -9,6 +9,7 @@ import type { HandOverAudit, Propose } from "./hand-over.ts";
 import { hourChecksums } from "./hour-checksums.ts";
 import { cursorAt } from "./partition-cursor.ts";
 import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
+import { partitionPages, partitionsPerPage } from "./partition-pages.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
@@ -47,7 +48,7 @@ export interface RepairOptions {
    * always differ.
    */
   readonly closedAfterMs?: number;
-  /** The most partitions that are compared in one request. Default 20, because the peer computes their checksums before it replies. */
+  /** The most partitions that the peer decodes or sends for one request. Default 20. */
   readonly pageSize?: number;
 }
 
@@ -73,17 +74,15 @@ type Totals = { -readonly [Key in keyof Omit<RepairResult, "absent">]: number } 
 /** Selects the partitions that start in a time range, and sets the epoch of the requests. */
 type Scope = TimeRange & CopyOptions;
 
-/** Differing partitions are collected up to this number before they are copied, so that those of one host can be read together. */
-const differingMax = 16_384;
-/** Pages start with one partition, and double while the peer replies within this many milliseconds. A slower reply resets them. */
+/** The peer first decodes one partition for a request, and twice as many while it replies within this many milliseconds. */
 const pageMsMax = 1_000;
 /** The last time that a `Date` can hold, in milliseconds since the Unix epoch. */
 const instantMsMax = 8.64e15;
 
 /**
  * Anti-entropy repair (R26). It compares closed partitions with those of the other members, by checksums that do not depend on
- * packing, and fetches what this broker lacks. It decodes only the hours whose stored checksums differ. Each broker repairs only
- * itself. Once all have run, the owners of a bucket hold the same data.
+ * packing, and fetches what this broker lacks. It decodes only the partitions whose stored checksums differ. Each broker repairs
+ * only itself. Once all have run, the owners of a bucket hold the same data.
  */
 export class Repair {
   readonly #deps: RepairDeps;
@@ -205,7 +204,7 @@ export class Repair {
     return reasons;
   }
 
-  /** Compares one stored checksum for each hour. @returns the ranges whose partitions have to be decoded and compared one by one */
+  /** Compares one stored checksum for each hour. @returns the ranges whose partitions have to be compared one by one */
   async #differingRanges(
     source: string,
     { epoch, signal, ...whole }: Scope,
@@ -252,31 +251,50 @@ export class Repair {
   }
 
   async #compare(source: string, scope: Scope, total: Totals): Promise<void> {
-    const { nodeId, store, copier, clusterTimeMs, breathe } = this.#deps;
+    const { nodeId, copier, clusterTimeMs } = this.#deps;
+    const after = cursorAt(scope.startMs);
     const request = {
       epoch: scope.epoch,
       owner: nodeId,
       keptFromMs: Math.max(clusterTimeMs() - this.#retentionMs(), scope.startMs + blockMs - 1),
-      closedBeforeMs: scope.endMs + blockMs,
+      ...(after && { after }),
+      limit: partitionsPerPage,
     };
-    const differing: Partition[] = [];
-    let after = cursorAt(scope.startMs);
-    for (let isLast = false, limit = 1; !isLast; ) {
-      const from = after === undefined ? {} : { after };
-      const askedMs = clusterTimeMs();
-      const page = await copier.ask(source, (peer) => peer.partitions({ ...request, ...from, limit }));
-      isLast = page.length < limit;
-      limit = clusterTimeMs() - askedMs > pageMsMax ? 1 : Math.min(2 * limit, this.#pageSize);
-      for (const { hostId, blockStartMs, checksum } of page) {
-        scope.signal?.throwIfAborted();
-        const partition = { hostId, blockStartMs };
-        total.compared++;
-        if ((await partitionChecksum(store, partition, breathe)) !== checksum) differing.push(partition);
-      }
-      after = page.at(-1);
-      if (isLast || differing.length >= differingMax)
-        await this.#copy(source, differing.splice(0), scope, total);
+    for await (const page of partitionPages(copier, source, request)) {
+      const partitions = page.filter(({ blockStartMs }) => blockStartMs <= scope.endMs);
+      total.compared += partitions.length;
+      await this.#copy(source, await this.#differing(source, partitions, scope), scope, total);
+      if (partitions.length < page.length) return;
     }
+  }
+
+  /** Returns the partitions whose samples differ. For a source that lists no checksums, only the manifests of a copy can tell. */
+  async #differing(
+    source: string,
+    partitions: readonly Partition[],
+    { epoch, signal }: Scope,
+  ): Promise<readonly Partition[]> {
+    const { store, copier, clusterTimeMs, breathe } = this.#deps;
+    const ask = (some: readonly Partition[], isFolded: boolean): Promise<readonly bigint[] | undefined> =>
+      copier.ask(source, (peer) => peer.checksums({ epoch, partitions: some, isFolded }));
+    const stored = partitions.length === 0 ? undefined : await ask(partitions, false);
+    if (stored === undefined) return partitions;
+    const own = await storedChecksums(store, partitions);
+    const doubtful = partitions.filter((_, i) => own[i] === unknownChecksum || own[i] !== stored[i]);
+    const differing: Partition[] = [];
+    for (let at = 0, limit = 1; at < doubtful.length; ) {
+      const some = doubtful.slice(at, at + limit);
+      const askedMs = clusterTimeMs();
+      const folded = await ask(some, true);
+      limit = clusterTimeMs() - askedMs > pageMsMax ? 1 : Math.min(2 * limit, this.#pageSize);
+      at += some.length;
+      for (const [i, partition] of some.entries()) {
+        signal?.throwIfAborted();
+        const checksum = BigInt(`0x${await partitionChecksum(store, partition, breathe)}`);
+        if (checksum !== folded?.[i]) differing.push(partition);
+      }
+    }
+    return differing;
   }
 
   /** Copies partitions from a source. If the source cannot read one group of them, the other groups are still copied. */

@@ -2,12 +2,13 @@ import type { Clock } from "@mon/base/internal";
 import { blockMs, type Partition, type TimeRange, type WriteFate } from "@mon/store";
 import type { LossExtent, OpenAccount, Piece } from "@mon/store/internal";
 import { writeFragments } from "@mon/store/internal";
-import { partitionChecksum } from "./checksum.ts";
+import { partitionChecksum, storedChecksums } from "./checksum.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
 import type { ForeignPartitions } from "./foreign-partitions.ts";
 import { type HourChecksum, hourChecksums } from "./hour-checksums.ts";
 import { type LostData, reasonsIn } from "./lost-data.ts";
 import type {
+  ChecksumsRequest,
   GiveRequest,
   HeldPartition,
   HourChecksumsRequest,
@@ -193,6 +194,17 @@ export class ReplicaServer implements Peer, ReadPeer {
     for await (const hour of hourChecksums(this.#store, request, isWanted))
       if (hours.push(hour) === hoursPerReply || this.#clock.now() >= untilMs) break;
     return this.#ok(hours);
+  }
+
+  async checksums({
+    epoch,
+    partitions,
+    isFolded,
+  }: ChecksumsRequest): Promise<PeerReply<readonly bigint[] | undefined>> {
+    const refusal = await this.#refusal(epoch, false);
+    if (refusal !== undefined) return refusal;
+    if (!isFolded) return this.#ok(await storedChecksums(this.#store, partitions));
+    return this.#ok((await this.#withChecksums(partitions)).map(({ checksum }) => BigInt(`0x${checksum}`)));
   }
 
   async losses({ epoch }: OfEpoch): Promise<PeerReply<readonly TimeRange[]>> {

@@ -1,6 +1,6 @@
 import { blockStart, type Fragment, type Partition } from "@mon/store";
 
-/** Maximum partitions to remember. Beyond it the oldest is dropped, and is left to the next round of repair. */
+/** Maximum partitions to remember. Further ones are left to the next round of repair. */
 const partitionsMax = 100_000;
 
 /**
@@ -20,11 +20,8 @@ export class UnderReplicated {
   }
 
   add(partition: Partition): void {
-    const name = `${partition.hostId}/${partition.blockStartMs}`;
-    if (this.#partitions.has(name)) return;
-    this.#partitions.set(name, partition);
-    const [oldest] = this.#partitions.keys();
-    if (this.#partitions.size > partitionsMax) this.#partitions.delete(oldest!);
+    if (this.#partitions.size < partitionsMax)
+      this.#partitions.set(`${partition.hostId}/${partition.blockStartMs}`, partition);
   }
 
   /** Removes and returns the partitions that match. A write that arrives while they are being copied adds its partition again. */

@@ -1,5 +1,6 @@
 import { sleep } from "@mon/base/internal";
 import { blockMs, blockStart, fragmentFromSamples, Kind } from "@mon/store";
+import { unknownChecksum } from "@mon/store/internal";
 import { expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { MemoryReplicaStore } from "../../../../tools/harness/memory-replica-store.ts";
@@ -32,29 +33,48 @@ it("R26: owners that differ copy from each other what they lack, and are equal t
   expect(again).toEqual({ compared: 5, differed: 0, pieces: 0, bytes: 0, absent: [] });
 });
 
+it("R26: one of 60 hours is decoded if one differs", async () => {
+  const bench = new Bench("ab", rings);
+  const fragments = Array.from({ length: 60 }, (_, i) => report(hostId, startMs - i * blockMs));
+  await bench.settle(bench.broker("a").store.write(fragments.toSpliced(7, 1)));
+  await bench.settle(bench.broker("b").store.write(fragments));
+  const read = vi.spyOn(bench.broker("b").store, "read");
+  const result = await bench.settle(repairOf(bench, "a").round());
+  expect(result).toMatchObject({ compared: 60, differed: 1, pieces: 1 });
+  expect(read).toHaveBeenCalledOnce();
+});
+
 it.each([
-  { peer: "current", decoded: 1 },
-  { peer: "older", decoded: 60 },
+  { peer: "current", decoded: 1, differed: 1 },
+  { peer: "of 0.5.0", decoded: 0, differed: 50 },
 ])(
-  "R26: with a peer that is $peer, $decoded of 60 hours are decoded if one differs",
-  async ({ peer, decoded }) => {
+  "R26: of 50 hosts in one hour, one that differs is repaired from a peer that is $peer",
+  async (expected) => {
     const bench = new Bench("ab", rings);
-    if (peer === "older")
-      bench.instead.set("b", {
-        hourChecksums: async ({ epoch }) => ({ status: "ok", epoch, value: undefined }),
-      });
-    const fragments = Array.from({ length: 60 }, (_, i) => report(hostId, startMs - i * blockMs));
+    if (expected.peer !== "current")
+      bench.instead.set("b", { checksums: async ({ epoch }) => ({ status: "ok", epoch, value: undefined }) });
+    const hourEndMs = (Math.floor(startMs / blockMs) + 1) * blockMs;
+    const fragments = Array.from({ length: 50 }, (_, i) => report(`web-${i}`, hourEndMs - 1));
     await bench.settle(bench.broker("a").store.write(fragments.toSpliced(7, 1)));
     await bench.settle(bench.broker("b").store.write(fragments));
     const read = vi.spyOn(bench.broker("b").store, "read");
-    expect(await bench.settle(repairOf(bench, "a").round())).toMatchObject({
-      compared: 60,
-      differed: 1,
-      pieces: 1,
-    });
-    expect(read).toHaveBeenCalledTimes(decoded);
+    const result = await bench.settle(repairOf(bench, "a").round());
+    expect(result).toMatchObject({ compared: 50, differed: expected.differed, pieces: 1 });
+    expect(read).toHaveBeenCalledTimes(expected.decoded);
+    expect(bench.broker("a").store.has(fragments[7]!)).toBe(true);
   },
 );
+
+it("R26: copies are decoded if their stored checksums are unknown, and are then found to be equal", async () => {
+  const bench = new Bench("ab", rings);
+  for (const { store } of [bench.broker("a"), bench.broker("b")]) {
+    await bench.settle(store.write([report(hostId, startMs)]));
+    vi.spyOn(store, "checksums").mockResolvedValue(BigUint64Array.of(unknownChecksum));
+  }
+  const read = vi.spyOn(bench.broker("b").store, "read");
+  expect(await bench.settle(repairOf(bench, "a").round())).toMatchObject({ compared: 1, differed: 0 });
+  expect(read).toHaveBeenCalledOnce();
+});
 
 it("R26: what is still written to is not compared, and nothing past retention is copied", async () => {
   const bench = new Bench("ab", rings);
@@ -160,8 +180,8 @@ it("R26: a checksum is of what readers see, however it is packed", async () => {
 });
 
 it.each([
-  { checksumMs: 1, limits: [1, 2, 4, 8, 16, 20] },
-  { checksumMs: 2_000, limits: Array(41).fill(1) },
+  { checksumMs: 1, limits: [1, 2, 4, 8, 16, 9] },
+  { checksumMs: 2_000, limits: Array(40).fill(1) },
 ])(
   "asks for as many checksums as a peer computes in time, at $checksumMs ms each",
   async ({ checksumMs, limits }) => {
@@ -170,10 +190,12 @@ it.each([
     await bench.settle(source.store.write(Array.from({ length: 40 }, (_, i) => report(`web-${i}`, startMs))));
     const asked: number[] = [];
     bench.instead.set("b", {
-      async partitions(request) {
-        asked.push(request.limit);
-        await sleep(source.clock, checksumMs * request.limit);
-        return await source.server.partitions(request);
+      async checksums(request) {
+        if (request.isFolded) {
+          asked.push(request.partitions.length);
+          await sleep(source.clock, checksumMs * request.partitions.length);
+        }
+        return await source.server.checksums(request);
       },
     });
     const repair = new Repair({

@@ -157,6 +157,7 @@ export class Bench {
       "scan",
       "partitions",
       "hourChecksums",
+      "checksums",
       "pull",
       "receipts",
       "give",

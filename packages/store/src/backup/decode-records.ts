@@ -1,4 +1,5 @@
 import { blockMs, blockStart } from "../fragment/block.ts";
+import { isHostId } from "../sample/host-id.ts";
 import type { Partition } from "../store.ts";
 import { decodeFragmentBlock, type FragmentBlock } from "./backup-1.ts";
 import { invalidAt } from "./backup-error.ts";
@@ -20,7 +21,6 @@ export type ReadRecord =
   | (Extract<BackupRecord, { kind: "end" }> & { readonly summary: BackupSummary });
 
 /** The syntax of a host id. A backup with any other id is rejected, so that it cannot reach a store. */
-const hostIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 
 /** The frames that each version has between header and trailer, in their order. */
 const frameOrder: Readonly<Record<BackupVersion, readonly number[]>> = {
@@ -149,6 +149,5 @@ function assertWithin(
 }
 
 function assertHostId(hostId: string, offset: number): void {
-  if (!hostIdPattern.test(hostId))
-    throw invalidAt(offset, "the id of a host", JSON.stringify(hostId.slice(0, 128)));
+  if (!isHostId(hostId)) throw invalidAt(offset, "the id of a host", JSON.stringify(hostId.slice(0, 128)));
 }

@@ -33,6 +33,7 @@ import {
   type HostsRequest,
   type HostUsage,
   type ImportReceipt,
+  isHostId,
   type LabelCounts,
   type LatestControl,
   type Loss,
@@ -61,7 +62,6 @@ import { ContentsKeeper, type LevelStoreLogger } from "./contents-keeper.ts";
 import type { DiskHealth } from "./disk-progress.ts";
 import { restOfPiece } from "./expiry/piece-expiry.ts";
 import { failureOf } from "./failure.ts";
-import { isHostId } from "./host-blocks.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
 import { exportChunks } from "./partitions/chunk-export.ts";
 import { damagedParts, listLosses, lostRanges, partWithLoss } from "./partitions/damaged-parts.ts";

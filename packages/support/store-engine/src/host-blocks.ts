@@ -1,17 +1,11 @@
 import { blockMs, blockStart } from "@mon/store";
+import { isHostId } from "@mon/store/internal";
 import { maxInstantMs } from "./database/key.ts";
-
-const hostIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 
 /** @throws {RangeError} if the string is not a valid host id */
 export function assertHostId(hostId: string): void {
-  if (hostIdPattern.test(hostId)) return;
+  if (isHostId(hostId)) return;
   throw new RangeError(`expected a host id of 1 to 128 of A-Z a-z 0-9 . _ -, got ${JSON.stringify(hostId)}`);
-}
-
-/** Whether a string is a valid host id. */
-export function isHostId(hostId: string): boolean {
-  return hostIdPattern.test(hostId);
 }
 
 /** @throws {RangeError} if the timestamp is not an integer that a `Date` can hold */

@@ -225,7 +225,7 @@ export class CopyUpkeep {
   async #repairAll(signal: AbortSignal): Promise<void> {
     await this.#attempt("compare with other brokers", signal, async () => {
       const result = await this.#repair.round(signal);
-      if (result.differed > 0) this.#deps.logger.warn(result, "copied data that was missing here");
+      if (result.pieces > 0) this.#deps.logger.warn(result, "copied data that was missing here");
     });
   }
 

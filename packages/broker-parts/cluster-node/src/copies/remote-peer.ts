@@ -9,6 +9,7 @@ import {
 } from "@mon/proto/internal";
 import type {
   CataloguePeer,
+  ChecksumsRequest,
   GiveRequest,
   HeldPartition,
   HostPage,
@@ -36,8 +37,8 @@ import { latestReplyOf } from "./latest-messages.ts";
 import {
   decodeIds,
   encodeIds,
-  heldPartitionOf,
   partitionMessage,
+  partitionOf,
   pieceMessage,
   pieceOf,
   replyOf,
@@ -76,19 +77,18 @@ export class RemotePeer implements Peer, CataloguePeer {
   }
 
   async partitions(request: PartitionsRequest): Promise<PeerReply<readonly HeldPartition[]>> {
-    const { epoch, owner, keptFromMs, closedBeforeMs, after, limit } = request;
+    const { epoch, owner, keptFromMs, after, limit } = request;
     const { status, partitions } = await this.#client.listPartitions(
       {
         caller: this.#caller(epoch),
         ownerNodeId: owner,
         keptFromMs: BigInt(keptFromMs),
-        ...(closedBeforeMs !== undefined && { closedBeforeMs: BigInt(closedBeforeMs) }),
         ...(after !== undefined && { after: partitionMessage(after) }),
         limit,
       },
       { timeoutMs },
     );
-    return replyOf(status, () => partitions.map(heldPartitionOf));
+    return replyOf(status, () => partitions.map(partitionOf));
   }
 
   async hourChecksums({
@@ -102,6 +102,23 @@ export class RemotePeer implements Peer, CataloguePeer {
         { timeoutMs },
       );
       return replyOf(status, () => startsMs.map((hourMs, i): HourChecksum => [hourMs, checksums[i]!]));
+    } catch (error) {
+      if (!(error instanceof ConnectError && error.code === Code.Unimplemented)) throw error;
+      return { status: "ok", epoch, value: undefined };
+    }
+  }
+
+  async checksums({
+    epoch,
+    partitions,
+    isFolded,
+  }: ChecksumsRequest): Promise<PeerReply<readonly bigint[] | undefined>> {
+    try {
+      const { status, checksums } = await this.#client.listPartitionChecksums(
+        { caller: this.#caller(epoch), partitions: partitions.map(partitionMessage), isFolded },
+        { timeoutMs },
+      );
+      return replyOf(status, () => checksums);
     } catch (error) {
       if (!(error instanceof ConnectError && error.code === Code.Unimplemented)) throw error;
       return { status: "ok", epoch, value: undefined };
@@ -149,6 +166,7 @@ export class RemotePeer implements Peer, CataloguePeer {
         ...this.#selectorMessage(epoch, selector),
         acceptsPacked: true,
         acceptsTargets,
+        acceptsJoinedTargets: selector.joinsPlainTargets === true,
         acceptsValuesOf,
         acceptsLabelNames: selector.isForLabelNames === true,
       },

@@ -107,12 +107,6 @@ export function partitionOf(message: ReplicaPartition | undefined): Partition {
   return { hostId: message.hostId, blockStartMs: Number(message.blockStartMs) };
 }
 
-/** A partition, with its checksum if it came with one. */
-export function heldPartitionOf(message: ReplicaPartition): HeldPartition {
-  const { checksum } = message;
-  return { ...partitionOf(message), ...(checksum !== "" && { checksum }) };
-}
-
 export function seriesMessage({ name, labels, kind }: Series): Omit<Series, "labels"> & { labels: Label[] } {
   return { name, labels: [...labels], kind };
 }

@@ -104,6 +104,12 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       };
     },
 
+    async listPartitionChecksums({ caller, partitions, isFolded }, context) {
+      const epoch = epochOf(caller, gate, context);
+      const reply = await server.checksums({ epoch, partitions: partitions.map(partitionOf), isFolded });
+      return { status: statusMessage(reply), checksums: reply.status === "ok" ? [...reply.value!] : [] };
+    },
+
     async pullParts(request, context) {
       const reply = await server.pull(partsRequestOf(request, epochOf(request.caller, gate, context)));
       const status = statusMessage(reply);
@@ -140,6 +146,7 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
         selector: {
           ...selectorOf(request, context.signal),
           ...(request.acceptsLabelNames && { isForLabelNames: true }),
+          ...(request.acceptsJoinedTargets && { joinsPlainTargets: true, isApproximate: true }),
         },
       });
       yield { status: statusMessage(reply) };

@@ -12,7 +12,14 @@ import type {
 } from "@mon/proto/internal";
 import type { PeerReply, PeerRuns, PeerScanRequest } from "@mon/replication";
 import { HostPacker, matcherMessages, matchersOf, type PackedHost, unpackHosts } from "@mon/rpc";
-import { HeldMemory, type Reduction, reductionKinds, Slabs, usefulReduction } from "@mon/store/internal";
+import {
+  HeldMemory,
+  hasJoinedTargets,
+  type Reduction,
+  reductionKinds,
+  Slabs,
+  usefulReduction,
+} from "@mon/store/internal";
 import { replyOf, statusMessage } from "./replica-messages.ts";
 
 type Batch = PeerReply<PeerRuns>;
@@ -65,13 +72,13 @@ export async function* scanOf(
   let hosts: PackedHost[] = [];
   using held = new HeldMemory(selector.memory);
   for await (const response of client.scanReplicas(request, { ...(signal && { signal }) })) {
-    const { packed, status, missing, digests, targets, largeHost } = response;
+    const { packed, status, missing, digests, targets, joinedTargets, largeHost } = response;
     await nextQueryTurn(signal);
     if (packed !== undefined) held.hold(unpackHosts(packed, hosts, slabs.allocate));
     if (status === undefined) continue;
     yield replyOf(status, () => ({
       hosts: digests === undefined ? hosts : withDigests(hosts, digests),
-      targets: parseTargets(targets),
+      targets: parseTargets(targets || joinedTargets),
       largeHost,
       missing,
     }));
@@ -132,14 +139,14 @@ export async function* scanMessages(
       }
     }
     const digests = hosts[0]?.digests && digestsMessage(hosts);
-    const targets = formatTargets(batch.value.targets);
+    const { targets } = batch.value;
     yield {
       packed: packer.take(),
       hasFlags,
       status,
       ...(largeHost && { largeHost }),
       ...(digests && { digests }),
-      targets,
+      [targets && hasJoinedTargets(targets) ? "joinedTargets" : "targets"]: formatTargets(targets),
       missing: [...missing],
     };
   }

@@ -231,6 +231,7 @@ const allowedRoles = new Map<string, Allowed>([
     "ScanReplicas",
     "SurveyReplicas",
     "ListHourChecksums",
+    "ListPartitionChecksums",
     "GetStoreSize",
     "ListLosses",
     "ListPartitions",

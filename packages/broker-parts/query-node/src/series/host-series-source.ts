@@ -34,6 +34,7 @@ import {
   samplesIn,
   wholeSeriesKey,
   wholeSeriesOf,
+  withoutJoinedTargets,
 } from "@mon/store/internal";
 import type { ReplicaReads } from "./replica-reads.ts";
 import {
@@ -312,7 +313,8 @@ export class HostSeriesSource implements SeriesSource {
       let samples = 0;
       for await (const host of this.#view.select(selector)) {
         const needsTargets = alternatives.length === 1 && !shared.isStopped && !shared.isComplete;
-        const targets = needsTargets ? (host.sharedTargets ?? host.targets) : undefined;
+        const listed = needsTargets ? (host.sharedTargets ?? host.targets) : undefined;
+        const targets = listed && withoutJoinedTargets(listed);
         if (targets !== undefined) shared.addTargets(targets).complete();
         const { hostId, runs, release } = host;
         const hasParts = runs.some(isPartRun);

@@ -1,7 +1,7 @@
 import { hostLabels } from "@mon/promql/internal";
 import type { HostSeries, SeriesSelector } from "@mon/store";
-import type { QueryShortcuts, SeriesLister } from "@mon/store/internal";
-import { wholeSeriesOf } from "@mon/store/internal";
+import type { QueryShortcuts, SeriesLister, SeriesTarget } from "@mon/store/internal";
+import { wholeSeriesOf, withoutJoinedTargets } from "@mon/store/internal";
 import type { Position, SplitSeries } from "./series-merger.ts";
 import { entryBytes, SharedInstances } from "./shared-instances.ts";
 
@@ -14,13 +14,17 @@ export async function sharedInstancesOfTargets(
   selectors: readonly SeriesSelector[],
   hold?: (bytes: number) => void,
 ): Promise<SharedInstances | undefined> {
-  const shared = new SharedInstances(hold);
-  for (const selector of selectors) {
-    const targets = await view.targets({ ...selector, isApproximate: true });
-    if (targets === undefined) return undefined;
-    shared.addTargets(targets);
+  for (const joinsPlainTargets of [true, false]) {
+    const lists: (readonly SeriesTarget[])[] = [];
+    for (const selector of selectors) {
+      const targets = await view.targets({ ...selector, isApproximate: true, joinsPlainTargets });
+      if (targets === undefined) return undefined;
+      lists.push(targets);
+    }
+    const targets = withoutJoinedTargets(lists.flat());
+    if (targets !== undefined) return new SharedInstances(hold).addTargets(targets);
   }
-  return shared;
+  return undefined;
 }
 
 /** Finds the shared instances among the selected series, from the index alone. */

@@ -10,6 +10,7 @@ import {
 } from "@mon/store";
 import {
   allTime,
+  HeldMemory,
   type HostDivision,
   type HostsRequest,
   hostsToList,
@@ -155,7 +156,9 @@ export class UnionCatalogue {
   /** Returns the targets of the matching series, or undefined if a member can only list the series themselves. */
   async targets(selector: SeriesSelector, complain: Complain): Promise<SeriesTarget[] | undefined> {
     const targets: SeriesTarget[] = [];
+    using held = new HeldMemory(selector.memory);
     for await (const { hostId, series } of this.#list({ selector, acceptsTargets: true }, complain)) {
+      held.hold(targetBytes * series.length);
       for (const { name, labels } of series) {
         if (name !== "") return undefined;
         targets.push({ hostId, labels });
@@ -331,6 +334,8 @@ export class UnionCatalogue {
   }
 }
 
+/** The approximate memory of a listed target. */
+const targetBytes = 200;
 /** Hosts are read from a member until they have this many series. A timer for each host would cost more than listing it. */
 const batchSeries = 1_000;
 

@@ -119,7 +119,17 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     rule: "R21",
     name: "a copy is acknowledged before it is on disk",
-    seed: 33,
+    seed: 1,
+    // Only a crash of all holders at once shows this bug, and drawn faults rarely have one.
+    options: {
+      faultsMs: 9_000,
+      script: [2_000, 4_000, 6_000, 8_000].map((atMs) => ({
+        atMs,
+        run(simulation) {
+          for (const nodeId of "abc") simulation.restart(nodeId, 200);
+        },
+      })),
+    },
     plant: () =>
       method(
         SimStore,

@@ -21,7 +21,17 @@ export interface NetworkWeather {
   readonly delayMsMax: number;
 }
 
-const calls = ["write", "scan", "partitions", "hourChecksums", "pull", "receipts", "give", "losses"] as const;
+const calls = [
+  "write",
+  "scan",
+  "partitions",
+  "hourChecksums",
+  "checksums",
+  "pull",
+  "receipts",
+  "give",
+  "losses",
+] as const;
 type CallName = (typeof calls)[number] | "exchangeLosses" | "work";
 
 /** Carries calls between processes, late, out of order, or not at all. */

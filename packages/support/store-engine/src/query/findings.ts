@@ -1,5 +1,5 @@
 import type { TimeRange } from "@mon/store";
-import type { SeriesTarget } from "@mon/store/internal";
+import { joinPlainTargets, type SeriesTarget } from "@mon/store/internal";
 import type { HeadHosts, HostInHead } from "../head/entries.ts";
 import type { SeriesNumbers } from "../head/head-selector.ts";
 import { ByteTable } from "../segments/byte-table.ts";
@@ -153,12 +153,28 @@ export class Findings implements SeriesNumbers {
   }
 
   decodeTargets(numbers: readonly number[]): SeriesTarget[] {
+    this.hold(numbers.length * this.#decodedBytes);
+    return numbers.map((number) => this.#decode(number));
+  }
+
+  /** Decodes all targets that have matching series, and keeps only those that are not plain. */
+  joinedTargets(): SeriesTarget[] {
+    const bytes = this.#decodedBytes;
+    return joinPlainTargets(this.#decoded(), () => this.hold(bytes));
+  }
+
+  *#decoded(): Generator<SeriesTarget> {
+    for (const number of this.numbers()) yield this.#decode(number);
+  }
+
+  get #decodedBytes(): number {
     const { keys } = this.targets;
-    this.hold(numbers.length * (decodedBytes + Math.ceil(keys.startOf(keys.size) / Math.max(1, keys.size))));
-    return numbers.map((number) => {
-      const { name, labels } = this.targets.at(number);
-      return { hostId: name, labels };
-    });
+    return decodedBytes + Math.ceil(keys.startOf(keys.size) / Math.max(1, keys.size));
+  }
+
+  #decode(number: number): SeriesTarget {
+    const { name, labels } = this.targets.at(number);
+    return { hostId: name, labels };
   }
 
   /** Yields the hosts that have matching series, in order of id. */

@@ -1,5 +1,5 @@
-import type { Kind, TimeRange } from "@mon/store";
-import type { SeriesTarget } from "@mon/store/internal";
+import type { Kind, SeriesSelector, TimeRange } from "@mon/store";
+import { type SeriesTarget, separateTargetsMax } from "@mon/store/internal";
 import type { HeadHosts, HostInHead } from "../head/entries.ts";
 import type { HeadPart } from "../head/head-index.ts";
 import type { HeadRequest } from "../head/head-selector.ts";
@@ -86,7 +86,8 @@ export class Search {
   }
 
   /** Returns the targets that have matching series. Those in the head may have no samples in the range. */
-  targets(): SeriesTarget[] {
+  targets({ joinsPlainTargets }: Pick<SeriesSelector, "joinsPlainTargets"> = {}): SeriesTarget[] {
+    if (joinsPlainTargets && this.#found.size > separateTargetsMax) return this.#found.joinedTargets();
     return this.#found.decodeTargets(this.#found.numbers());
   }
 

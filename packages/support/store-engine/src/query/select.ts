@@ -86,7 +86,7 @@ export async function listTargets(
   for (const reason of search.missing) deps.noteUnreadable(reason);
   return search.targetCount > (selector.targetsMax ?? Number.POSITIVE_INFINITY)
     ? undefined
-    : search.targets();
+    : search.targets(selector);
 }
 
 /** Lists the values of a label in {@link listSeries}. @returns undefined if deleted or expired samples may hide one of them */
@@ -205,7 +205,7 @@ export async function* selectTogether(
 /** A reader needs at most one of the two lists, so each is made when it is requested. */
 function withTargets(host: HostRuns, search: Search): HostRuns {
   return Object.defineProperties(host, {
-    targets: { get: () => search.targets() },
+    targets: { get: () => search.targets({ joinsPlainTargets: true }) },
     sharedTargets: { get: () => search.sharedTargets() },
   });
 }

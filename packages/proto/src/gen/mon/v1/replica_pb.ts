@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/replica.proto.
  */
 export const file_mon_v1_replica: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSK4AQoUV3JpdGVSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISLAoJZnJhZ21lbnRzGAIgAygLMhkubW9uLnYxLkZvcndhcmRlZEZyYWdtZW50EhYKDnNsb3RfZnJhZ21lbnRzGAMgASgMEjMKFHNsb3RfY29uZmxpY3RfY2hlY2tzGAQgAygOMhUubW9uLnYxLkNvbmZsaWN0Q2hlY2sihgEKFVdyaXRlUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIkCgVmYXRlcxgCIAMoCzIVLm1vbi52MS5Gb3J3YXJkZWRGYXRlEg4KBm1hcHBlZBgDIAMoDRIQCgh1bm1hcHBlZBgEIAMoDSKYAQoTUmVhZFJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEhAKCHN0YXJ0X21zGAMgASgDEg4KBmVuZF9tcxgEIAEoAxIhCghtYXRjaGVycxgFIAMoCzIPLm1vbi52MS5NYXRjaGVySgQIBhAHImkKEFJlcGxpY2FSZWR1Y3Rpb24SDAoEa2VlcBgBIAEoCRIOCgZlbmRfbXMYAiABKAMSDwoHc3RlcF9tcxgDIAEoBBIQCghyYW5nZV9tcxgEIAEoBBIUCgxpc19sYXN0X29ubHkYBSABKAgiWgoRR2V0Q2hhbmdlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDgoGbG9nX2lkGAIgASgJEg4KBmNoYW5nZRgDIAEoBCJbChJHZXRDaGFuZ2VzUmVzcG9uc2USDgoGbG9nX2lkGAEgASgJEg4KBmNoYW5nZRgCIAEoBBIOCgZpc19hbGwYAyABKAgSFQoNdGltZXN0YW1wc19tcxgEIAMoAyKPAQoUUmVhZFJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJgoHY29sdW1ucxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEhEKCWNvbmZsaWN0cxgDIAEoBBIPCgdtaXNzaW5nGAQgAygJSgQIBRAGIpQBCg1SZXBsaWNhQ29sdW1uEgwKBG5hbWUYASABKAkSHQoGbGFiZWxzGAIgAygLMg0ubW9uLnYxLkxhYmVsEhoKBGtpbmQYAyABKA4yDC5tb24udjEuS2luZBIVCg10aW1lc3RhbXBzX21zGAQgASgMEg4KBnZhbHVlcxgFIAEoDBINCgVmbGFncxgGIAEoDEoECAcQCCKOAgoTU2NhblJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhAKCHN0YXJ0X21zGAQgASgDEg4KBmVuZF9tcxgFIAEoAxInCgdkaWdlc3RzGAYgASgLMhYubW9uLnYxLlJlcGxpY2FEaWdlc3RzEhIKCndpdGhfZmxhZ3MYByABKAgSJQoGc3Vic2V0GAggASgLMhUubW9uLnYxLlJlcGxpY2FTdWJzZXQSGAoQaG9zdF9zYW1wbGVzX21heBgJIAEoDSJfCg1SZXBsaWNhU3Vic2V0EiQKBnNoYXJlcxgBIAMoCzIULm1vbi52MS5SZXBsaWNhU2hhcmUSEwoLc2hhcmRfaW5kZXgYAiABKA0SEwoLc2hhcmRfY291bnQYAyABKA0iLwoMUmVwbGljYVNoYXJlEhAKCGluc3RhbmNlGAEgASgJEg0KBXNoYXJlGAIgASgBIjMKEFJlcGxpY2FMYXJnZUhvc3QSDwoHaG9zdF9pZBgBIAEoCRIOCgZzaGFyZHMYAiABKA0icgoOUmVwbGljYURpZ2VzdHMSDwoHbm9kZV9pZBgBIAEoCRIOCgZlbmRfbXMYAiABKAMSKwoJcmVkdWN0aW9uGAMgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24SEgoKYWJzZW50X2lkcxgEIAMoCSI3ChNSZXBsaWNhQmF0Y2hEaWdlc3RzEhAKCGhvc3RfaWRzGAEgASgJEg4KBmJsb2NrcxgCIAEoDCKAAgoUU2NhblJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKgoGcGFja2VkGAIgASgLMhoubW9uLnYxLlJlcGxpY2FQYWNrZWRIb3N0cxIPCgdtaXNzaW5nGAMgAygJEiwKB2RpZ2VzdHMYBSABKAsyGy5tb24udjEuUmVwbGljYUJhdGNoRGlnZXN0cxIPCgd0YXJnZXRzGAYgASgJEhEKCWhhc19mbGFncxgHIAEoCBIsCgpsYXJnZV9ob3N0GAggASgLMhgubW9uLnYxLlJlcGxpY2FMYXJnZUhvc3RKBAgEEAUiQwoSUmVwbGljYVBhY2tlZEhvc3RzEg0KBXRleHRzGAEgASgJEg0KBWluZGV4GAIgASgMEg8KB251bWJlcnMYAyABKAwiOgoRTGlzdExvc3Nlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXIiYAoSTGlzdExvc3Nlc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiMKBmxvc3NlcxgCIAMoCzITLm1vbi52MS5SZXBsaWNhTG9zcyIvCgtSZXBsaWNhTG9zcxIQCghzdGFydF9tcxgBIAEoARIOCgZlbmRfbXMYAiABKAEi1wEKFUxpc3RQYXJ0aXRpb25zUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIVCg1vd25lcl9ub2RlX2lkGAIgASgJEhQKDGtlcHRfZnJvbV9tcxgDIAEoAxIdChBjbG9zZWRfYmVmb3JlX21zGAQgASgDSACIAQESJwoFYWZ0ZXIYBSABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhINCgVsaW1pdBgGIAEoDUITChFfY2xvc2VkX2JlZm9yZV9tcyJtChZMaXN0UGFydGl0aW9uc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiwKCnBhcnRpdGlvbnMYAiADKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbiJ7CgxSZXBsaWNhUGllY2USEAoIaXNfY2h1bmsYASABKAgSFAoMdGltZXN0YW1wX21zGAIgASgDEg8KB2lkX2hpZ2gYAyABKAcSDgoGaWRfbG93GAQgASgHEg8KB2NvbnRlbnQYBSABKAwSEQoJaXNfcGFja2VkGAYgASgIIkcKC1JlcGxpY2FQYXJ0EisKCXBhcnRpdGlvbhgBIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEgsKA2lkcxgCIAEoDCJwChBQdWxsUGFydHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiIKBXBhcnRzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FQYXJ0EhEKCWJ5dGVzX21heBgDIAEoDSJdChFQdWxsUGFydHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIhCgVwYXJ0cxgCIAMoCzISLm1vbi52MS5QdWxsZWRQYXJ0IkQKClB1bGxlZFBhcnQSEAoIbWFuaWZlc3QYASABKAwSJAoGcGllY2VzGAIgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJyChJHZXRSZWNlaXB0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIlIKDlJlcGxpY2FSZWNlaXB0EgwKBGhlbGQYASABKA0SEAoIc3VtX2hpZ2gYAiABKAcSDwoHc3VtX2xvdxgDIAEoBxIPCgdsYWNraW5nGAQgASgMImYKE0dldFJlY2VpcHRzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoIcmVjZWlwdHMYAiADKAsyFi5tb24udjEuUmVwbGljYVJlY2VpcHQijQEKEUdpdmVQaWVjZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEisKCXBhcnRpdGlvbhgCIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEiQKBnBpZWNlcxgDIAMoCzIULm1vbi52MS5SZXBsaWNhUGllY2UiZAoSR2l2ZVBpZWNlc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEicKB3JlY2VpcHQYAiABKAsyFi5tb24udjEuUmVwbGljYVJlY2VpcHQimQIKEUxpc3RTZXJpZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISFQoIc3RhcnRfbXMYBCABKANIAIgBARITCgZlbmRfbXMYBSABKANIAYgBARIWCg5hY2NlcHRzX3BhY2tlZBgGIAEoCBIXCg9hY2NlcHRzX3RhcmdldHMYByABKAgSGQoRYWNjZXB0c192YWx1ZXNfb2YYCCABKAkSGwoTYWNjZXB0c19sYWJlbF9uYW1lcxgJIAEoCEILCglfc3RhcnRfbXNCCQoHX2VuZF9tcyJtChJMaXN0U2VyaWVzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKgoGcGFja2VkGAMgASgLMhoubW9uLnYxLlJlcGxpY2FQYWNrZWRIb3N0c0oECAIQAyLPAQoZTGlzdFJlcGxpY2FNZXRyaWNzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhUKCHN0YXJ0X21zGAQgASgDSACIAQESEwoGZW5kX21zGAUgASgDSAGIAQESFQoNaXNfZm9yX2xhdGVzdBgGIAEoCEILCglfc3RhcnRfbXNCCQoHX2VuZF9tcyJrChpMaXN0UmVwbGljYU1ldHJpY3NSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxImCgdtZXRyaWNzGAIgAygLMhUubW9uLnYxLlJlcGxpY2FNZXRyaWMiXgoNUmVwbGljYU1ldHJpYxIMCgRuYW1lGAEgASgJEhoKBGtpbmQYAiABKA4yDC5tb24udjEuS2luZBIOCgZzZXJpZXMYAyABKA0SEwoLbGFiZWxfbmFtZXMYBCADKAkipwEKEEdldExhdGVzdFJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzaW5jZV9tcxgEIAEoA0gAiAEBEhYKDmFjY2VwdHNfcGFja2VkGAUgASgIQgsKCV9zaW5jZV9tcyKQAQoRR2V0TGF0ZXN0UmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoFaG9zdHMYAiADKAsyGS5tb24udjEuUmVwbGljYUhvc3RMYXRlc3QSKgoGcGFja2VkGAMgASgLMhoubW9uLnYxLlJlcGxpY2FQYWNrZWRIb3N0cyJiChFSZXBsaWNhSG9zdExhdGVzdBIPCgdob3N0X2lkGAEgASgJEhQKDGxhc3Rfc2Vlbl9tcxgCIAEoAxImCgdzYW1wbGVzGAMgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4ihQEKF0xpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBnByZWZpeBgCIAEoCRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDRIVCg1zZWVuX3NpbmNlX21zGAUgASgDInMKGExpc3RSZXBsaWNhSG9zdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIbCgVob3N0cxgCIAMoCzIMLm1vbi52MS5Ib3N0EhMKC2hvc3RzX3RvdGFsGAMgASgEIsEBChZTZXRIb3N0TWV0YWRhdGFSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg8KB2hvc3RfaWQYAiABKAkSPgoIbWV0YWRhdGEYAyADKAsyLC5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVxdWVzdC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJAChdTZXRIb3N0TWV0YWRhdGFSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cyJjChRXYXRjaFJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIkCgZ3YW50ZWQYAiABKAsyFC5tb24udjEuV2F0Y2hSZXF1ZXN0IlAKFVdhdGNoUmVwbGljYXNSZXNwb25zZRIfCgdyZXBvcnRzGAEgAygLMg4ubW9uLnYxLlJlcG9ydBIWCg5yZXBvcnRzX21pc3NlZBgCIAEoDSJ+ChVTdXJ2ZXlSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISKwoKc2VsZWN0aW9ucxgCIAMoCzIXLm1vbi52MS5TdXJ2ZXlTZWxlY3Rpb24SEQoJYm91bmRzX21zGAMgAygBIlYKD1N1cnZleVNlbGVjdGlvbhIhCghtYXRjaGVycxgBIAMoCzIPLm1vbi52MS5NYXRjaGVyEhAKCHN0YXJ0X21zGAIgASgBEg4KBmVuZF9tcxgDIAEoASJ1ChZTdXJ2ZXlSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhIKCnN0b3JlX21hcmsYAiABKAkSDQoFaG9zdHMYAyABKAkSEQoJY2hlY2tzdW1zGAQgASgMIjwKE0dldFN0b3JlU2l6ZVJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXIiNwoUR2V0U3RvcmVTaXplUmVzcG9uc2USHwoEc2l6ZRgBIAEoCzIRLm1vbi52MS5TdG9yZVNpemUiYwoYTGlzdEhvdXJDaGVja3N1bXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEhAKCHN0YXJ0X21zGAIgASgBEg4KBmVuZF9tcxgDIAEoASJoChlMaXN0SG91ckNoZWNrc3Vtc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhEKCXN0YXJ0c19tcxgCIAMoARIRCgljaGVja3N1bXMYAyADKAYysQoKDlJlcGxpY2FTZXJ2aWNlEk0KDFJlYWRSZXBsaWNhcxIbLm1vbi52MS5SZWFkUmVwbGljYXNSZXF1ZXN0GhwubW9uLnYxLlJlYWRSZXBsaWNhc1Jlc3BvbnNlKAEwARJLCgxTY2FuUmVwbGljYXMSGy5tb24udjEuU2NhblJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5TY2FuUmVwbGljYXNSZXNwb25zZTABElEKDlN1cnZleVJlcGxpY2FzEh0ubW9uLnYxLlN1cnZleVJlcGxpY2FzUmVxdWVzdBoeLm1vbi52MS5TdXJ2ZXlSZXBsaWNhc1Jlc3BvbnNlMAESQwoKTGlzdExvc3NlcxIZLm1vbi52MS5MaXN0TG9zc2VzUmVxdWVzdBoaLm1vbi52MS5MaXN0TG9zc2VzUmVzcG9uc2USSQoMR2V0U3RvcmVTaXplEhsubW9uLnYxLkdldFN0b3JlU2l6ZVJlcXVlc3QaHC5tb24udjEuR2V0U3RvcmVTaXplUmVzcG9uc2USTwoOTGlzdFBhcnRpdGlvbnMSHS5tb24udjEuTGlzdFBhcnRpdGlvbnNSZXF1ZXN0Gh4ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USWAoRTGlzdEhvdXJDaGVja3N1bXMSIC5tb24udjEuTGlzdEhvdXJDaGVja3N1bXNSZXF1ZXN0GiEubW9uLnYxLkxpc3RIb3VyQ2hlY2tzdW1zUmVzcG9uc2USQAoJUHVsbFBhcnRzEhgubW9uLnYxLlB1bGxQYXJ0c1JlcXVlc3QaGS5tb24udjEuUHVsbFBhcnRzUmVzcG9uc2USRgoLR2V0UmVjZWlwdHMSGi5tb24udjEuR2V0UmVjZWlwdHNSZXF1ZXN0GhsubW9uLnYxLkdldFJlY2VpcHRzUmVzcG9uc2USQwoKR2l2ZVBpZWNlcxIZLm1vbi52MS5HaXZlUGllY2VzUmVxdWVzdBoaLm1vbi52MS5HaXZlUGllY2VzUmVzcG9uc2USRQoKTGlzdFNlcmllcxIZLm1vbi52MS5MaXN0U2VyaWVzUmVxdWVzdBoaLm1vbi52MS5MaXN0U2VyaWVzUmVzcG9uc2UwARJbChJMaXN0UmVwbGljYU1ldHJpY3MSIS5tb24udjEuTGlzdFJlcGxpY2FNZXRyaWNzUmVxdWVzdBoiLm1vbi52MS5MaXN0UmVwbGljYU1ldHJpY3NSZXNwb25zZRJCCglHZXRMYXRlc3QSGC5tb24udjEuR2V0TGF0ZXN0UmVxdWVzdBoZLm1vbi52MS5HZXRMYXRlc3RSZXNwb25zZTABElUKEExpc3RSZXBsaWNhSG9zdHMSHy5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1JlcXVlc3QaIC5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1Jlc3BvbnNlEkMKCkdldENoYW5nZXMSGS5tb24udjEuR2V0Q2hhbmdlc1JlcXVlc3QaGi5tb24udjEuR2V0Q2hhbmdlc1Jlc3BvbnNlElIKD1NldEhvc3RNZXRhZGF0YRIeLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXF1ZXN0Gh8ubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlc3BvbnNlEk4KDVdhdGNoUmVwbGljYXMSHC5tb24udjEuV2F0Y2hSZXBsaWNhc1JlcXVlc3QaHS5tb24udjEuV2F0Y2hSZXBsaWNhc1Jlc3BvbnNlMAFiBnByb3RvMw", [file_mon_v1_cluster, file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
+  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSK4AQoUV3JpdGVSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISLAoJZnJhZ21lbnRzGAIgAygLMhkubW9uLnYxLkZvcndhcmRlZEZyYWdtZW50EhYKDnNsb3RfZnJhZ21lbnRzGAMgASgMEjMKFHNsb3RfY29uZmxpY3RfY2hlY2tzGAQgAygOMhUubW9uLnYxLkNvbmZsaWN0Q2hlY2sihgEKFVdyaXRlUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIkCgVmYXRlcxgCIAMoCzIVLm1vbi52MS5Gb3J3YXJkZWRGYXRlEg4KBm1hcHBlZBgDIAMoDRIQCgh1bm1hcHBlZBgEIAMoDSKYAQoTUmVhZFJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEhAKCHN0YXJ0X21zGAMgASgDEg4KBmVuZF9tcxgEIAEoAxIhCghtYXRjaGVycxgFIAMoCzIPLm1vbi52MS5NYXRjaGVySgQIBhAHImkKEFJlcGxpY2FSZWR1Y3Rpb24SDAoEa2VlcBgBIAEoCRIOCgZlbmRfbXMYAiABKAMSDwoHc3RlcF9tcxgDIAEoBBIQCghyYW5nZV9tcxgEIAEoBBIUCgxpc19sYXN0X29ubHkYBSABKAgiWgoRR2V0Q2hhbmdlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDgoGbG9nX2lkGAIgASgJEg4KBmNoYW5nZRgDIAEoBCJbChJHZXRDaGFuZ2VzUmVzcG9uc2USDgoGbG9nX2lkGAEgASgJEg4KBmNoYW5nZRgCIAEoBBIOCgZpc19hbGwYAyABKAgSFQoNdGltZXN0YW1wc19tcxgEIAMoAyKPAQoUUmVhZFJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJgoHY29sdW1ucxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEhEKCWNvbmZsaWN0cxgDIAEoBBIPCgdtaXNzaW5nGAQgAygJSgQIBRAGIpQBCg1SZXBsaWNhQ29sdW1uEgwKBG5hbWUYASABKAkSHQoGbGFiZWxzGAIgAygLMg0ubW9uLnYxLkxhYmVsEhoKBGtpbmQYAyABKA4yDC5tb24udjEuS2luZBIVCg10aW1lc3RhbXBzX21zGAQgASgMEg4KBnZhbHVlcxgFIAEoDBINCgVmbGFncxgGIAEoDEoECAcQCCKOAgoTU2NhblJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhAKCHN0YXJ0X21zGAQgASgDEg4KBmVuZF9tcxgFIAEoAxInCgdkaWdlc3RzGAYgASgLMhYubW9uLnYxLlJlcGxpY2FEaWdlc3RzEhIKCndpdGhfZmxhZ3MYByABKAgSJQoGc3Vic2V0GAggASgLMhUubW9uLnYxLlJlcGxpY2FTdWJzZXQSGAoQaG9zdF9zYW1wbGVzX21heBgJIAEoDSJfCg1SZXBsaWNhU3Vic2V0EiQKBnNoYXJlcxgBIAMoCzIULm1vbi52MS5SZXBsaWNhU2hhcmUSEwoLc2hhcmRfaW5kZXgYAiABKA0SEwoLc2hhcmRfY291bnQYAyABKA0iLwoMUmVwbGljYVNoYXJlEhAKCGluc3RhbmNlGAEgASgJEg0KBXNoYXJlGAIgASgBIjMKEFJlcGxpY2FMYXJnZUhvc3QSDwoHaG9zdF9pZBgBIAEoCRIOCgZzaGFyZHMYAiABKA0icgoOUmVwbGljYURpZ2VzdHMSDwoHbm9kZV9pZBgBIAEoCRIOCgZlbmRfbXMYAiABKAMSKwoJcmVkdWN0aW9uGAMgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24SEgoKYWJzZW50X2lkcxgEIAMoCSI3ChNSZXBsaWNhQmF0Y2hEaWdlc3RzEhAKCGhvc3RfaWRzGAEgASgJEg4KBmJsb2NrcxgCIAEoDCKYAgoUU2NhblJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKgoGcGFja2VkGAIgASgLMhoubW9uLnYxLlJlcGxpY2FQYWNrZWRIb3N0cxIPCgdtaXNzaW5nGAMgAygJEiwKB2RpZ2VzdHMYBSABKAsyGy5tb24udjEuUmVwbGljYUJhdGNoRGlnZXN0cxIPCgd0YXJnZXRzGAYgASgJEhEKCWhhc19mbGFncxgHIAEoCBIsCgpsYXJnZV9ob3N0GAggASgLMhgubW9uLnYxLlJlcGxpY2FMYXJnZUhvc3QSFgoOam9pbmVkX3RhcmdldHMYCSABKAlKBAgEEAUiQwoSUmVwbGljYVBhY2tlZEhvc3RzEg0KBXRleHRzGAEgASgJEg0KBWluZGV4GAIgASgMEg8KB251bWJlcnMYAyABKAwiOgoRTGlzdExvc3Nlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXIiYAoSTGlzdExvc3Nlc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiMKBmxvc3NlcxgCIAMoCzITLm1vbi52MS5SZXBsaWNhTG9zcyIvCgtSZXBsaWNhTG9zcxIQCghzdGFydF9tcxgBIAEoARIOCgZlbmRfbXMYAiABKAEi1wEKFUxpc3RQYXJ0aXRpb25zUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIVCg1vd25lcl9ub2RlX2lkGAIgASgJEhQKDGtlcHRfZnJvbV9tcxgDIAEoAxIdChBjbG9zZWRfYmVmb3JlX21zGAQgASgDSACIAQESJwoFYWZ0ZXIYBSABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhINCgVsaW1pdBgGIAEoDUITChFfY2xvc2VkX2JlZm9yZV9tcyJtChZMaXN0UGFydGl0aW9uc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiwKCnBhcnRpdGlvbnMYAiADKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbiKHAQodTGlzdFBhcnRpdGlvbkNoZWNrc3Vtc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISLAoKcGFydGl0aW9ucxgCIAMoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEhEKCWlzX2ZvbGRlZBgDIAEoCCJaCh5MaXN0UGFydGl0aW9uQ2hlY2tzdW1zUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSEQoJY2hlY2tzdW1zGAIgAygGInsKDFJlcGxpY2FQaWVjZRIQCghpc19jaHVuaxgBIAEoCBIUCgx0aW1lc3RhbXBfbXMYAiABKAMSDwoHaWRfaGlnaBgDIAEoBxIOCgZpZF9sb3cYBCABKAcSDwoHY29udGVudBgFIAEoDBIRCglpc19wYWNrZWQYBiABKAgiRwoLUmVwbGljYVBhcnQSKwoJcGFydGl0aW9uGAEgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SCwoDaWRzGAIgASgMInAKEFB1bGxQYXJ0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIl0KEVB1bGxQYXJ0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiEKBXBhcnRzGAIgAygLMhIubW9uLnYxLlB1bGxlZFBhcnQiRAoKUHVsbGVkUGFydBIQCghtYW5pZmVzdBgBIAEoDBIkCgZwaWVjZXMYAiADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlInIKEkdldFJlY2VpcHRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iUgoOUmVwbGljYVJlY2VpcHQSDAoEaGVsZBgBIAEoDRIQCghzdW1faGlnaBgCIAEoBxIPCgdzdW1fbG93GAMgASgHEg8KB2xhY2tpbmcYBCABKAwiZgoTR2V0UmVjZWlwdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCghyZWNlaXB0cxgCIAMoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCKNAQoRR2l2ZVBpZWNlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISKwoJcGFydGl0aW9uGAIgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SJAoGcGllY2VzGAMgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJkChJHaXZlUGllY2VzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJwoHcmVjZWlwdBgCIAEoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCK5AgoRTGlzdFNlcmllc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzdGFydF9tcxgEIAEoA0gAiAEBEhMKBmVuZF9tcxgFIAEoA0gBiAEBEhYKDmFjY2VwdHNfcGFja2VkGAYgASgIEhcKD2FjY2VwdHNfdGFyZ2V0cxgHIAEoCBIZChFhY2NlcHRzX3ZhbHVlc19vZhgIIAEoCRIbChNhY2NlcHRzX2xhYmVsX25hbWVzGAkgASgIEh4KFmFjY2VwdHNfam9pbmVkX3RhcmdldHMYCiABKAhCCwoJX3N0YXJ0X21zQgkKB19lbmRfbXMibQoSTGlzdFNlcmllc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEioKBnBhY2tlZBgDIAEoCzIaLm1vbi52MS5SZXBsaWNhUGFja2VkSG9zdHNKBAgCEAMizwEKGUxpc3RSZXBsaWNhTWV0cmljc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzdGFydF9tcxgEIAEoA0gAiAEBEhMKBmVuZF9tcxgFIAEoA0gBiAEBEhUKDWlzX2Zvcl9sYXRlc3QYBiABKAhCCwoJX3N0YXJ0X21zQgkKB19lbmRfbXMiawoaTGlzdFJlcGxpY2FNZXRyaWNzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJgoHbWV0cmljcxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhTWV0cmljIl4KDVJlcGxpY2FNZXRyaWMSDAoEbmFtZRgBIAEoCRIaCgRraW5kGAIgASgOMgwubW9uLnYxLktpbmQSDgoGc2VyaWVzGAMgASgNEhMKC2xhYmVsX25hbWVzGAQgAygJIqcBChBHZXRMYXRlc3RSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISFQoIc2luY2VfbXMYBCABKANIAIgBARIWCg5hY2NlcHRzX3BhY2tlZBgFIAEoCEILCglfc2luY2VfbXMikAEKEUdldExhdGVzdFJlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0TGF0ZXN0EioKBnBhY2tlZBgDIAEoCzIaLm1vbi52MS5SZXBsaWNhUGFja2VkSG9zdHMiYgoRUmVwbGljYUhvc3RMYXRlc3QSDwoHaG9zdF9pZBgBIAEoCRIUCgxsYXN0X3NlZW5fbXMYAiABKAMSJgoHc2FtcGxlcxgDIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uIoUBChdMaXN0UmVwbGljYUhvc3RzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIOCgZwcmVmaXgYAiABKAkSDQoFYWZ0ZXIYAyABKAkSDQoFbGltaXQYBCABKA0SFQoNc2Vlbl9zaW5jZV9tcxgFIAEoAyJzChhMaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSGwoFaG9zdHMYAiADKAsyDC5tb24udjEuSG9zdBITCgtob3N0c190b3RhbBgDIAEoBCLBAQoWU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEj4KCG1ldGFkYXRhGAMgAygLMiwubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QuTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQAoXU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMiYwoUV2F0Y2hSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISJAoGd2FudGVkGAIgASgLMhQubW9uLnYxLldhdGNoUmVxdWVzdCJQChVXYXRjaFJlcGxpY2FzUmVzcG9uc2USHwoHcmVwb3J0cxgBIAMoCzIOLm1vbi52MS5SZXBvcnQSFgoOcmVwb3J0c19taXNzZWQYAiABKA0ifgoVU3VydmV5UmVwbGljYXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEisKCnNlbGVjdGlvbnMYAiADKAsyFy5tb24udjEuU3VydmV5U2VsZWN0aW9uEhEKCWJvdW5kc19tcxgDIAMoASJWCg9TdXJ2ZXlTZWxlY3Rpb24SIQoIbWF0Y2hlcnMYASADKAsyDy5tb24udjEuTWF0Y2hlchIQCghzdGFydF9tcxgCIAEoARIOCgZlbmRfbXMYAyABKAEidQoWU3VydmV5UmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxISCgpzdG9yZV9tYXJrGAIgASgJEg0KBWhvc3RzGAMgASgJEhEKCWNoZWNrc3VtcxgEIAEoDCI8ChNHZXRTdG9yZVNpemVSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyIjcKFEdldFN0b3JlU2l6ZVJlc3BvbnNlEh8KBHNpemUYASABKAsyES5tb24udjEuU3RvcmVTaXplImMKGExpc3RIb3VyQ2hlY2tzdW1zUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIQCghzdGFydF9tcxgCIAEoARIOCgZlbmRfbXMYAyABKAEiaAoZTGlzdEhvdXJDaGVja3N1bXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIRCglzdGFydHNfbXMYAiADKAESEQoJY2hlY2tzdW1zGAMgAygGMpoLCg5SZXBsaWNhU2VydmljZRJNCgxSZWFkUmVwbGljYXMSGy5tb24udjEuUmVhZFJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5SZWFkUmVwbGljYXNSZXNwb25zZSgBMAESSwoMU2NhblJlcGxpY2FzEhsubW9uLnYxLlNjYW5SZXBsaWNhc1JlcXVlc3QaHC5tb24udjEuU2NhblJlcGxpY2FzUmVzcG9uc2UwARJRCg5TdXJ2ZXlSZXBsaWNhcxIdLm1vbi52MS5TdXJ2ZXlSZXBsaWNhc1JlcXVlc3QaHi5tb24udjEuU3VydmV5UmVwbGljYXNSZXNwb25zZTABEkMKCkxpc3RMb3NzZXMSGS5tb24udjEuTGlzdExvc3Nlc1JlcXVlc3QaGi5tb24udjEuTGlzdExvc3Nlc1Jlc3BvbnNlEkkKDEdldFN0b3JlU2l6ZRIbLm1vbi52MS5HZXRTdG9yZVNpemVSZXF1ZXN0GhwubW9uLnYxLkdldFN0b3JlU2l6ZVJlc3BvbnNlEk8KDkxpc3RQYXJ0aXRpb25zEh0ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVxdWVzdBoeLm1vbi52MS5MaXN0UGFydGl0aW9uc1Jlc3BvbnNlElgKEUxpc3RIb3VyQ2hlY2tzdW1zEiAubW9uLnYxLkxpc3RIb3VyQ2hlY2tzdW1zUmVxdWVzdBohLm1vbi52MS5MaXN0SG91ckNoZWNrc3Vtc1Jlc3BvbnNlEmcKFkxpc3RQYXJ0aXRpb25DaGVja3N1bXMSJS5tb24udjEuTGlzdFBhcnRpdGlvbkNoZWNrc3Vtc1JlcXVlc3QaJi5tb24udjEuTGlzdFBhcnRpdGlvbkNoZWNrc3Vtc1Jlc3BvbnNlEkAKCVB1bGxQYXJ0cxIYLm1vbi52MS5QdWxsUGFydHNSZXF1ZXN0GhkubW9uLnYxLlB1bGxQYXJ0c1Jlc3BvbnNlEkYKC0dldFJlY2VpcHRzEhoubW9uLnYxLkdldFJlY2VpcHRzUmVxdWVzdBobLm1vbi52MS5HZXRSZWNlaXB0c1Jlc3BvbnNlEkMKCkdpdmVQaWVjZXMSGS5tb24udjEuR2l2ZVBpZWNlc1JlcXVlc3QaGi5tb24udjEuR2l2ZVBpZWNlc1Jlc3BvbnNlEkUKCkxpc3RTZXJpZXMSGS5tb24udjEuTGlzdFNlcmllc1JlcXVlc3QaGi5tb24udjEuTGlzdFNlcmllc1Jlc3BvbnNlMAESWwoSTGlzdFJlcGxpY2FNZXRyaWNzEiEubW9uLnYxLkxpc3RSZXBsaWNhTWV0cmljc1JlcXVlc3QaIi5tb24udjEuTGlzdFJlcGxpY2FNZXRyaWNzUmVzcG9uc2USQgoJR2V0TGF0ZXN0EhgubW9uLnYxLkdldExhdGVzdFJlcXVlc3QaGS5tb24udjEuR2V0TGF0ZXN0UmVzcG9uc2UwARJVChBMaXN0UmVwbGljYUhvc3RzEh8ubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0GiAubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXNwb25zZRJDCgpHZXRDaGFuZ2VzEhkubW9uLnYxLkdldENoYW5nZXNSZXF1ZXN0GhoubW9uLnYxLkdldENoYW5nZXNSZXNwb25zZRJSCg9TZXRIb3N0TWV0YWRhdGESHi5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBofLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXNwb25zZRJOCg1XYXRjaFJlcGxpY2FzEhwubW9uLnYxLldhdGNoUmVwbGljYXNSZXF1ZXN0Gh0ubW9uLnYxLldhdGNoUmVwbGljYXNSZXNwb25zZTABYgZwcm90bzM", [file_mon_v1_cluster, file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * The caller.
@@ -778,6 +778,13 @@ export type ScanReplicasResponse = Message<"mon.v1.ScanReplicasResponse"> & {
    * @generated from field: mon.v1.ReplicaLargeHost large_host = 8;
    */
   largeHost?: ReplicaLargeHost | undefined;
+
+  /**
+   * Replaces `targets` if the host `*` stands for all targets whose instance is their host's id.
+   *
+   * @generated from field: string joined_targets = 9;
+   */
+  joinedTargets: string;
 };
 
 /**
@@ -930,7 +937,7 @@ export type ListPartitionsRequest = Message<"mon.v1.ListPartitionsRequest"> & {
   keptFromMs: bigint;
 
   /**
-   * When set, only those that end at or before it, with checksums.
+   * When set, only those that end at or before it, with checksums. Only a broker of 0.5.0 sets it.
    *
    * @generated from field: optional int64 closed_before_ms = 4;
    */
@@ -987,6 +994,70 @@ export const ListPartitionsResponseSchema: GenMessage<ListPartitionsResponse> = 
   messageDesc(file_mon_v1_replica, 23);
 
 /**
+ * A request for the checksums of partitions.
+ *
+ * @generated from message mon.v1.ListPartitionChecksumsRequest
+ */
+export type ListPartitionChecksumsRequest = Message<"mon.v1.ListPartitionChecksumsRequest"> & {
+  /**
+   * The caller.
+   *
+   * @generated from field: mon.v1.ReplicaCaller caller = 1;
+   */
+  caller?: ReplicaCaller | undefined;
+
+  /**
+   * The partitions, by start and host.
+   *
+   * @generated from field: repeated mon.v1.ReplicaPartition partitions = 2;
+   */
+  partitions: ReplicaPartition[];
+
+  /**
+   * Asks for checksums of the samples as readers see them, which have to be decoded. Otherwise the stored checksums are listed, which
+   * can differ between equal copies.
+   *
+   * @generated from field: bool is_folded = 3;
+   */
+  isFolded: boolean;
+};
+
+/**
+ * Describes the message mon.v1.ListPartitionChecksumsRequest.
+ * Use `create(ListPartitionChecksumsRequestSchema)` to create a new message.
+ */
+export const ListPartitionChecksumsRequestSchema: GenMessage<ListPartitionChecksumsRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 24);
+
+/**
+ * Checksums of partitions.
+ *
+ * @generated from message mon.v1.ListPartitionChecksumsResponse
+ */
+export type ListPartitionChecksumsResponse = Message<"mon.v1.ListPartitionChecksumsResponse"> & {
+  /**
+   * The status of the request.
+   *
+   * @generated from field: mon.v1.ReplicaStatus status = 1;
+   */
+  status?: ReplicaStatus | undefined;
+
+  /**
+   * One for each partition of the request.
+   *
+   * @generated from field: repeated fixed64 checksums = 2;
+   */
+  checksums: bigint[];
+};
+
+/**
+ * Describes the message mon.v1.ListPartitionChecksumsResponse.
+ * Use `create(ListPartitionChecksumsResponseSchema)` to create a new message.
+ */
+export const ListPartitionChecksumsResponseSchema: GenMessage<ListPartitionChecksumsResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 25);
+
+/**
  * A piece of a partition.
  *
  * @generated from message mon.v1.ReplicaPiece
@@ -1040,7 +1111,7 @@ export type ReplicaPiece = Message<"mon.v1.ReplicaPiece"> & {
  * Use `create(ReplicaPieceSchema)` to create a new message.
  */
 export const ReplicaPieceSchema: GenMessage<ReplicaPiece> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 24);
+  messageDesc(file_mon_v1_replica, 26);
 
 /**
  * The ids of pieces of a partition.
@@ -1068,7 +1139,7 @@ export type ReplicaPart = Message<"mon.v1.ReplicaPart"> & {
  * Use `create(ReplicaPartSchema)` to create a new message.
  */
 export const ReplicaPartSchema: GenMessage<ReplicaPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 25);
+  messageDesc(file_mon_v1_replica, 27);
 
 /**
  * A request for missing pieces.
@@ -1103,7 +1174,7 @@ export type PullPartsRequest = Message<"mon.v1.PullPartsRequest"> & {
  * Use `create(PullPartsRequestSchema)` to create a new message.
  */
 export const PullPartsRequestSchema: GenMessage<PullPartsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 26);
+  messageDesc(file_mon_v1_replica, 28);
 
 /**
  * The missing pieces.
@@ -1131,7 +1202,7 @@ export type PullPartsResponse = Message<"mon.v1.PullPartsResponse"> & {
  * Use `create(PullPartsResponseSchema)` to create a new message.
  */
 export const PullPartsResponseSchema: GenMessage<PullPartsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 27);
+  messageDesc(file_mon_v1_replica, 29);
 
 /**
  * The pieces of a partition.
@@ -1159,7 +1230,7 @@ export type PulledPart = Message<"mon.v1.PulledPart"> & {
  * Use `create(PulledPartSchema)` to create a new message.
  */
 export const PulledPartSchema: GenMessage<PulledPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 28);
+  messageDesc(file_mon_v1_replica, 30);
 
 /**
  * A request to check pieces.
@@ -1194,7 +1265,7 @@ export type GetReceiptsRequest = Message<"mon.v1.GetReceiptsRequest"> & {
  * Use `create(GetReceiptsRequestSchema)` to create a new message.
  */
 export const GetReceiptsRequestSchema: GenMessage<GetReceiptsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 29);
+  messageDesc(file_mon_v1_replica, 31);
 
 /**
  * Which of the listed pieces are on disk.
@@ -1236,7 +1307,7 @@ export type ReplicaReceipt = Message<"mon.v1.ReplicaReceipt"> & {
  * Use `create(ReplicaReceiptSchema)` to create a new message.
  */
 export const ReplicaReceiptSchema: GenMessage<ReplicaReceipt> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 30);
+  messageDesc(file_mon_v1_replica, 32);
 
 /**
  * The checked pieces.
@@ -1264,7 +1335,7 @@ export type GetReceiptsResponse = Message<"mon.v1.GetReceiptsResponse"> & {
  * Use `create(GetReceiptsResponseSchema)` to create a new message.
  */
 export const GetReceiptsResponseSchema: GenMessage<GetReceiptsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 31);
+  messageDesc(file_mon_v1_replica, 33);
 
 /**
  * Pieces to store.
@@ -1299,7 +1370,7 @@ export type GivePiecesRequest = Message<"mon.v1.GivePiecesRequest"> & {
  * Use `create(GivePiecesRequestSchema)` to create a new message.
  */
 export const GivePiecesRequestSchema: GenMessage<GivePiecesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 32);
+  messageDesc(file_mon_v1_replica, 34);
 
 /**
  * The stored pieces.
@@ -1327,7 +1398,7 @@ export type GivePiecesResponse = Message<"mon.v1.GivePiecesResponse"> & {
  * Use `create(GivePiecesResponseSchema)` to create a new message.
  */
 export const GivePiecesResponseSchema: GenMessage<GivePiecesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 33);
+  messageDesc(file_mon_v1_replica, 35);
 
 /**
  * A selection of series.
@@ -1399,6 +1470,13 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
    * @generated from field: bool accepts_label_names = 9;
    */
   acceptsLabelNames: boolean;
+
+  /**
+   * With `accepts_targets`: lets the broker list further targets, and the host `*` for all whose instance is their host's id.
+   *
+   * @generated from field: bool accepts_joined_targets = 10;
+   */
+  acceptsJoinedTargets: boolean;
 };
 
 /**
@@ -1406,7 +1484,7 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
  * Use `create(ListSeriesRequestSchema)` to create a new message.
  */
 export const ListSeriesRequestSchema: GenMessage<ListSeriesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 34);
+  messageDesc(file_mon_v1_replica, 36);
 
 /**
  * Series of some hosts.
@@ -1434,7 +1512,7 @@ export type ListSeriesResponse = Message<"mon.v1.ListSeriesResponse"> & {
  * Use `create(ListSeriesResponseSchema)` to create a new message.
  */
 export const ListSeriesResponseSchema: GenMessage<ListSeriesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 35);
+  messageDesc(file_mon_v1_replica, 37);
 
 /**
  * Which series to count by metric.
@@ -1490,7 +1568,7 @@ export type ListReplicaMetricsRequest = Message<"mon.v1.ListReplicaMetricsReques
  * Use `create(ListReplicaMetricsRequestSchema)` to create a new message.
  */
 export const ListReplicaMetricsRequestSchema: GenMessage<ListReplicaMetricsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 36);
+  messageDesc(file_mon_v1_replica, 38);
 
 /**
  * Metrics.
@@ -1518,7 +1596,7 @@ export type ListReplicaMetricsResponse = Message<"mon.v1.ListReplicaMetricsRespo
  * Use `create(ListReplicaMetricsResponseSchema)` to create a new message.
  */
 export const ListReplicaMetricsResponseSchema: GenMessage<ListReplicaMetricsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 37);
+  messageDesc(file_mon_v1_replica, 39);
 
 /**
  * The series of one metric.
@@ -1560,7 +1638,7 @@ export type ReplicaMetric = Message<"mon.v1.ReplicaMetric"> & {
  * Use `create(ReplicaMetricSchema)` to create a new message.
  */
 export const ReplicaMetricSchema: GenMessage<ReplicaMetric> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 38);
+  messageDesc(file_mon_v1_replica, 40);
 
 /**
  * A request for last values.
@@ -1609,7 +1687,7 @@ export type GetLatestRequest = Message<"mon.v1.GetLatestRequest"> & {
  * Use `create(GetLatestRequestSchema)` to create a new message.
  */
 export const GetLatestRequestSchema: GenMessage<GetLatestRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 39);
+  messageDesc(file_mon_v1_replica, 41);
 
 /**
  * Last values.
@@ -1644,7 +1722,7 @@ export type GetLatestResponse = Message<"mon.v1.GetLatestResponse"> & {
  * Use `create(GetLatestResponseSchema)` to create a new message.
  */
 export const GetLatestResponseSchema: GenMessage<GetLatestResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 40);
+  messageDesc(file_mon_v1_replica, 42);
 
 /**
  * Last values of one host: a column of one sample for each series.
@@ -1679,7 +1757,7 @@ export type ReplicaHostLatest = Message<"mon.v1.ReplicaHostLatest"> & {
  * Use `create(ReplicaHostLatestSchema)` to create a new message.
  */
 export const ReplicaHostLatestSchema: GenMessage<ReplicaHostLatest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 41);
+  messageDesc(file_mon_v1_replica, 43);
 
 /**
  * Which hosts to list.
@@ -1728,7 +1806,7 @@ export type ListReplicaHostsRequest = Message<"mon.v1.ListReplicaHostsRequest"> 
  * Use `create(ListReplicaHostsRequestSchema)` to create a new message.
  */
 export const ListReplicaHostsRequestSchema: GenMessage<ListReplicaHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 42);
+  messageDesc(file_mon_v1_replica, 44);
 
 /**
  * Hosts.
@@ -1763,7 +1841,7 @@ export type ListReplicaHostsResponse = Message<"mon.v1.ListReplicaHostsResponse"
  * Use `create(ListReplicaHostsResponseSchema)` to create a new message.
  */
 export const ListReplicaHostsResponseSchema: GenMessage<ListReplicaHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 43);
+  messageDesc(file_mon_v1_replica, 45);
 
 /**
  * Metadata of a host.
@@ -1798,7 +1876,7 @@ export type SetHostMetadataRequest = Message<"mon.v1.SetHostMetadataRequest"> & 
  * Use `create(SetHostMetadataRequestSchema)` to create a new message.
  */
 export const SetHostMetadataRequestSchema: GenMessage<SetHostMetadataRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 44);
+  messageDesc(file_mon_v1_replica, 46);
 
 /**
  * The metadata is stored.
@@ -1819,7 +1897,7 @@ export type SetHostMetadataResponse = Message<"mon.v1.SetHostMetadataResponse"> 
  * Use `create(SetHostMetadataResponseSchema)` to create a new message.
  */
 export const SetHostMetadataResponseSchema: GenMessage<SetHostMetadataResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 45);
+  messageDesc(file_mon_v1_replica, 47);
 
 /**
  * A subscription to reports.
@@ -1847,7 +1925,7 @@ export type WatchReplicasRequest = Message<"mon.v1.WatchReplicasRequest"> & {
  * Use `create(WatchReplicasRequestSchema)` to create a new message.
  */
 export const WatchReplicasRequestSchema: GenMessage<WatchReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 46);
+  messageDesc(file_mon_v1_replica, 48);
 
 /**
  * Reports since the previous message.
@@ -1875,7 +1953,7 @@ export type WatchReplicasResponse = Message<"mon.v1.WatchReplicasResponse"> & {
  * Use `create(WatchReplicasResponseSchema)` to create a new message.
  */
 export const WatchReplicasResponseSchema: GenMessage<WatchReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 47);
+  messageDesc(file_mon_v1_replica, 49);
 
 /**
  * Asks which hosts a broker has of some selections.
@@ -1910,7 +1988,7 @@ export type SurveyReplicasRequest = Message<"mon.v1.SurveyReplicasRequest"> & {
  * Use `create(SurveyReplicasRequestSchema)` to create a new message.
  */
 export const SurveyReplicasRequestSchema: GenMessage<SurveyReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 48);
+  messageDesc(file_mon_v1_replica, 50);
 
 /**
  * The samples that one selector of a query reads.
@@ -1945,7 +2023,7 @@ export type SurveySelection = Message<"mon.v1.SurveySelection"> & {
  * Use `create(SurveySelectionSchema)` to create a new message.
  */
 export const SurveySelectionSchema: GenMessage<SurveySelection> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 49);
+  messageDesc(file_mon_v1_replica, 51);
 
 /**
  * The selected hosts of a broker, with checksums of its copies.
@@ -1987,7 +2065,7 @@ export type SurveyReplicasResponse = Message<"mon.v1.SurveyReplicasResponse"> & 
  * Use `create(SurveyReplicasResponseSchema)` to create a new message.
  */
 export const SurveyReplicasResponseSchema: GenMessage<SurveyReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 50);
+  messageDesc(file_mon_v1_replica, 52);
 
 /**
  * A request for the size of a broker's store.
@@ -2008,7 +2086,7 @@ export type GetStoreSizeRequest = Message<"mon.v1.GetStoreSizeRequest"> & {
  * Use `create(GetStoreSizeRequestSchema)` to create a new message.
  */
 export const GetStoreSizeRequestSchema: GenMessage<GetStoreSizeRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 51);
+  messageDesc(file_mon_v1_replica, 53);
 
 /**
  * The size of a broker's store.
@@ -2029,7 +2107,7 @@ export type GetStoreSizeResponse = Message<"mon.v1.GetStoreSizeResponse"> & {
  * Use `create(GetStoreSizeResponseSchema)` to create a new message.
  */
 export const GetStoreSizeResponseSchema: GenMessage<GetStoreSizeResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 52);
+  messageDesc(file_mon_v1_replica, 54);
 
 /**
  * Asks for the checksums of the next hours in which the broker has partitions that the caller owns.
@@ -2064,7 +2142,7 @@ export type ListHourChecksumsRequest = Message<"mon.v1.ListHourChecksumsRequest"
  * Use `create(ListHourChecksumsRequestSchema)` to create a new message.
  */
 export const ListHourChecksumsRequestSchema: GenMessage<ListHourChecksumsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 53);
+  messageDesc(file_mon_v1_replica, 55);
 
 /**
  * The checksums of up to 24 hours, in order of time. There are none at the end of the range.
@@ -2099,7 +2177,7 @@ export type ListHourChecksumsResponse = Message<"mon.v1.ListHourChecksumsRespons
  * Use `create(ListHourChecksumsResponseSchema)` to create a new message.
  */
 export const ListHourChecksumsResponseSchema: GenMessage<ListHourChecksumsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 54);
+  messageDesc(file_mon_v1_replica, 56);
 
 /**
  * Reads and transfers data between brokers that each have their own store; `FlushService` stores copies. No call deletes
@@ -2178,6 +2256,16 @@ export const ReplicaService: GenService<{
     methodKind: "unary";
     input: typeof ListHourChecksumsRequestSchema;
     output: typeof ListHourChecksumsResponseSchema;
+  },
+  /**
+   * Lists one checksum for each of some partitions.
+   *
+   * @generated from rpc mon.v1.ReplicaService.ListPartitionChecksums
+   */
+  listPartitionChecksums: {
+    methodKind: "unary";
+    input: typeof ListPartitionChecksumsRequestSchema;
+    output: typeof ListPartitionChecksumsResponseSchema;
   },
   /**
    * The pieces of partitions that the caller does not have.
