@@ -3,7 +3,8 @@
  * are implied by the stream. Integers have a fixed width. That costs some bytes, but makes encoding and decoding plain
  * stores and loads, without the BigInts that generated Protobuf code would allocate for each entry.
  *
- * Changing a field, or adding a message kind or an error code, requires a new {@link formatVersion}.
+ * Changing a field, or adding a message kind or an error code, requires a new {@link formatVersion}. The exception is the address in
+ * a forwarded change: a leader of a release before 0.6 could not record it, and refuses that message as malformed.
  */
 
 import type { Entry, Message, NodeId, RaftErrorCode } from "@mon/raft";
@@ -42,6 +43,9 @@ const kinds: readonly Message["type"][] = [
 const entryTypes: readonly EntryType[] = ["command", "noop", "config"];
 const stepKinds: readonly ConfChangeStep["kind"][] = ["addVoter", "addLearner", "remove"];
 
+/** Added to the kind of a step if an address follows its id. */
+const withAddress = 0x80;
+
 const kindNumbers = new Map(kinds.map((kind, number) => [kind, number]));
 
 /** Upper bound on the encoded size of a message, excluding entries, proposals and strings. */
@@ -61,7 +65,10 @@ export function messageBytesMax(message: Message): number {
         fixedBytesMax,
       );
     case "proposeChange":
-      return message.change.steps.reduce((sum, { id }) => sum + 1 + textBytesMax(id), fixedBytesMax);
+      return message.change.steps.reduce(
+        (sum, { id, address = "" }) => sum + 1 + textBytesMax(id) + textBytesMax(address),
+        fixedBytesMax,
+      );
     case "snapshot": {
       const { voters, learners, votersOutgoing, learnersNext } = message.snapshot.conf;
       const ids = [...voters, ...learners, ...votersOutgoing, ...learnersNext];
@@ -180,9 +187,10 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u64(message.requestId);
       writer.f64(message.change.timestampMs);
       writer.u32(message.change.steps.length);
-      for (const { kind, id } of message.change.steps) {
-        writer.u8(stepKinds.indexOf(kind));
+      for (const { kind, id, address } of message.change.steps) {
+        writer.u8(stepKinds.indexOf(kind) + (address === undefined ? 0 : withAddress));
         writer.text(id);
+        if (address !== undefined) writer.text(address);
       }
       return;
     case "proposeResponse": {
@@ -325,7 +333,9 @@ function readProposal(reader: ByteReader): Proposal {
 }
 
 function readStep(reader: ByteReader): ConfChangeStep {
-  return { kind: oneOf("a kind of step", stepKinds, reader.u8()), id: reader.text() };
+  const number = reader.u8();
+  const step = { kind: oneOf("a kind of step", stepKinds, number % withAddress), id: reader.text() };
+  return number < withAddress ? step : { ...step, address: reader.text() };
 }
 
 function readId(reader: ByteReader): NodeId {

@@ -17,9 +17,11 @@ import {
   RaftError,
   type Random,
   type SnapshotMessage,
+  type Timer,
   type Transport,
   type TransportHandler,
 } from "@mon/raft";
+import { ConnectionPool } from "./connection-pool.ts";
 import { defaultOnError } from "./default-on-error.ts";
 import { exchangePath } from "./exchange-frames.ts";
 import { type ConnectTransportOptions, resolveOptions } from "./options.ts";
@@ -28,22 +30,23 @@ import { type PeerVerifier, peerContext } from "./peer-certificate.ts";
 import { PeerLink } from "./peer-link.ts";
 import { RaftReceiver } from "./raft-receiver.ts";
 import { ServerSessions } from "./server-sessions.ts";
+import { type Mounted, receiverHeader, receiverName, SharedServer } from "./shared-server.ts";
 import { callInstallSnapshot } from "./snapshot-call.ts";
 
 /** The dependencies of a transport. */
 export interface ConnectTransportDeps {
   /**
-   * The address of a node: `http://host:port` or `https://host:port`. Undefined when it is unknown: messages to the node are then
-   * dropped. Called for each batch of messages, so that a node may move.
+   * Overrides the address that the node knows for a peer, unless it returns undefined. An address is `http://host:port` or
+   * `https://host:port`. It is called for each batch of messages, so that a node may move.
    */
-  readonly addressOf: (nodeId: NodeId) => string | undefined;
+  readonly addressOf?: (nodeId: NodeId) => string | undefined;
   /** TLS certificate, key and CAs for outgoing connections to https addresses. The minimum version defaults to TLS 1.3. */
   readonly tls?: SecureClientSessionOptions;
   /** Checks that a certificate belongs to the node. Without it, every certificate of a trusted authority is accepted. */
   readonly verifyPeer?: PeerVerifier;
   /** Returns further headers for an outgoing call, such as a credential that the peer's server checks before `take`. */
   readonly headers?: () => OutgoingHttpHeaders;
-  /** Called for each failed or refused connection, in either direction, and for messages that are too large. */
+  /** Called for each failed or refused connection, in either direction, and for messages that are too large or have no address. */
   readonly onError?: (error: RaftError, peer: NodeId | undefined) => void;
   readonly clock: Clock;
   readonly random: Random;
@@ -60,12 +63,8 @@ export interface LinkStatus {
   readonly lostMessages: number;
 }
 
-/** The common prefix of the service's request paths. */
-const pathPrefix = "/mon.v1.RaftService/";
 /** How long a request stream may stay open after its response has ended, in milliseconds. */
 const requestGraceMs = 1_000;
-/** The servers that have a transport. */
-const mounted = new WeakSet<Http2Server>();
 
 /**
  * The client and server of `mon.v1.RaftService`: it connects to peers and serves their calls.
@@ -84,6 +83,10 @@ export class ConnectTransport implements Transport {
   readonly #closingLinks = new Set<Promise<void>>();
   readonly #snapshots = new AbortController();
   readonly #defaultOnError = defaultOnError();
+  /** The peers whose missing address was reported within the last `backoffMaxMs`, each with the timer that ends that time. */
+  readonly #unaddressed = new Map<NodeId, Timer>();
+  #pool = new ConnectionPool();
+  #name: string | undefined;
   #handler: TransportHandler | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -110,31 +113,24 @@ export class ConnectTransport implements Transport {
    * Serves peers on a server created with {@link serverOptions}, and manages that server's connections (R31). Requests for
    * other paths are left to other listeners, or get a 404 if there are none.
    *
-   * @throws {RangeError} if the server has a transport already, because both would answer each request
+   * Several transports may be mounted on one server, such as one for each shard. They then also share their connections to peers, if
+   * they have the same `tls` object or none. The options of the transport that was mounted or connected first apply to a connection.
    */
   mount(server: Http2Server): void {
-    if (mounted.has(server)) {
-      throw new RangeError(
-        "the server has a Raft transport already: give each transport a server of its own",
-      );
-    }
-    mounted.add(server);
     const router = createConnectRouter();
     this.routes(router);
     const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
-    this.#sessions.watch(server);
-    server.on("request", (request: Http2ServerRequest, response: Http2ServerResponse) => {
-      const path = request.url.split("?", 1)[0]!;
-      if (this.take(request, response)) return;
-      const handler = handlers.get(path);
-      if (handler !== undefined) {
-        void this.#serve(handler, request, response);
-        return;
-      }
-      if (!path.startsWith(pathPrefix) && server.listenerCount("request") > 1) return;
-      response.writeHead(404);
-      response.end();
-    });
+    const mounted: Mounted = {
+      name: () => this.#name,
+      isStopped: () => this.#stopped !== undefined,
+      serve: (request, response) => {
+        if (this.take(request, response)) return true;
+        const handler = handlers.get(request.url.split("?", 1)[0]!);
+        if (handler !== undefined) void this.#serve(handler, request, response);
+        return handler !== undefined;
+      },
+    };
+    this.#pool = SharedServer.mount(server, mounted, this.#sessions).pool;
   }
 
   /**
@@ -168,6 +164,7 @@ export class ConnectTransport implements Transport {
   async start(handler: TransportHandler): Promise<void> {
     if (this.#stopped !== undefined) throw new RaftError("RAFT_STOPPED", "the transport is stopped");
     this.#handler = handler;
+    this.#name = receiverName(handler.identity);
     this.#receiver.open(handler);
   }
 
@@ -175,7 +172,7 @@ export class ConnectTransport implements Transport {
     const handler = this.#handler;
     if (handler === undefined || this.#stopped !== undefined) return;
     const link = this.#link(to, handler);
-    if (link === undefined) this.#lost(to);
+    if (link === undefined) this.#reportNoAddress(to);
     else link.send(messages);
   }
 
@@ -187,8 +184,8 @@ export class ConnectTransport implements Transport {
   ): Promise<void> {
     const handler = this.#handler;
     if (handler === undefined) throw new RaftError("RAFT_STOPPED", "the transport is not started");
-    const url = this.#deps.addressOf(to);
-    if (url === undefined) throw new RaftError("RAFT_UNREACHABLE", `there is no address of ${to}`);
+    const url = this.#addressOf(to, handler);
+    if (url === undefined) throw noAddress(to);
     const both = AbortSignal.any([signal, this.#snapshots.signal]);
     await callInstallSnapshot(this.#peerDeps(to, url, handler), message, chunks, both);
   }
@@ -203,14 +200,27 @@ export class ConnectTransport implements Transport {
   }
 
   async #stop(): Promise<void> {
+    for (const timer of this.#unaddressed.values()) timer.cancel();
     this.#snapshots.abort(new RaftError("RAFT_STOPPED", "the transport is stopped"));
     await Promise.all([...this.#closingLinks, ...[...this.#links.values()].map((link) => link.stop())]);
     this.#receiver.close();
     this.#handler = undefined;
   }
 
+  #addressOf(to: NodeId, handler: TransportHandler): string | undefined {
+    return this.#deps.addressOf?.(to) ?? handler.addressOf?.(to);
+  }
+
+  #reportNoAddress(to: NodeId): void {
+    this.#lost(to);
+    if (this.#unaddressed.has(to)) return;
+    const timer = this.#deps.clock.setTimeout(() => this.#unaddressed.delete(to), this.#options.backoffMaxMs);
+    this.#unaddressed.set(to, timer);
+    this.#report(noAddress(to), to);
+  }
+
   #link(to: NodeId, handler: TransportHandler): PeerLink | undefined {
-    const url = this.#deps.addressOf(to);
+    const url = this.#addressOf(to, handler);
     const known = this.#links.get(to);
     if (known !== undefined && known.url === url) return known;
     if (known !== undefined) this.#closeLink(to, known);
@@ -232,9 +242,22 @@ export class ConnectTransport implements Transport {
     this.#closingLinks.add(left);
   }
 
-  #peerDeps(peer: NodeId, url: string, { identity }: TransportHandler): PeerDeps {
-    const { clock, tls, verifyPeer, headers } = this.#deps;
-    return { peer, url, identity, options: this.#options, tls, verifyPeer, headers, clock };
+  #peerDeps(peer: NodeId, url: string, { identity, address }: TransportHandler): PeerDeps {
+    const { clock, tls, verifyPeer } = this.#deps;
+    const receiver = receiverName({ clusterId: identity.clusterId, nodeId: peer });
+    const headers = (): OutgoingHttpHeaders => ({ ...this.#deps.headers?.(), [receiverHeader]: receiver });
+    return {
+      peer,
+      url,
+      identity,
+      address,
+      pool: this.#pool,
+      options: this.#options,
+      tls,
+      verifyPeer,
+      headers,
+      clock,
+    };
   }
 
   #report(error: RaftError, peer: NodeId | undefined): void {
@@ -277,4 +300,11 @@ export class ConnectTransport implements Transport {
     const timer = this.#deps.clock.setTimeout(() => stream.close(constants.NGHTTP2_NO_ERROR), requestGraceMs);
     stream.once("close", () => timer.cancel());
   }
+}
+
+function noAddress(to: NodeId): RaftError {
+  return new RaftError(
+    "RAFT_UNREACHABLE",
+    `there is no address of ${to}, so messages to it are dropped: add the member with its address`,
+  );
 }

@@ -34,10 +34,10 @@ export function senderField(sender: RaftPeer | undefined): Uint8Array {
 }
 
 /** The first frame of an exchange. */
-export function openingFrame(sender: Identity, receiverNodeId: string): Uint8Array {
+export function openingFrame(sender: Identity, receiverNodeId: string, senderAddress = ""): Uint8Array {
   const request = create(ExchangeRequestSchema, {
     sender: peerFromIdentity(sender),
-    content: { case: "opening", value: { receiverNodeId, format: formatVersion } },
+    content: { case: "opening", value: { receiverNodeId, format: formatVersion, senderAddress } },
   });
   return grpcFrame(toBinary(ExchangeRequestSchema, request));
 }

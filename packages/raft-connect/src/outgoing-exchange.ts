@@ -1,21 +1,25 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { type Identity, RaftError, type Timer } from "@mon/raft";
+import type { ConnectionPool } from "./connection-pool.ts";
 import { batchFrame, exchangePath, openingFrame, senderField } from "./exchange-frames.ts";
 import { raftErrorFromCall } from "./failure.ts";
 import { type ExchangeResponse, ExchangeResponseSchema } from "./gen/mon/v1/raft_pb.ts";
 import { GrpcCall } from "./grpc-call.ts";
 import { assertSameCluster, identityFromPeer, peerFromIdentity } from "./identity.ts";
 import type { Outbox } from "./outbox.ts";
-import { answerBytesMax, PeerConnection, type PeerConnectionDeps } from "./peer-connection.ts";
+import { answerBytesMax, type PeerConnectionDeps } from "./peer-connection.ts";
 
 /** The dependencies of every call to a peer. */
 export interface PeerDeps extends Omit<PeerConnectionDeps, "signal"> {
   /** The identity of the local node. */
   readonly identity: Identity;
+  /** Where the local node is reached. */
+  readonly address: string | undefined;
+  readonly pool: ConnectionPool;
 }
 
 /**
- * One connection with one `Exchange` stream, which drains the outbox as fast as the peer reads.
+ * One `Exchange` stream, which drains the outbox as fast as the peer reads.
  *
  *     connecting ─▶ open ─▶ finishing ─▶ ended
  *
@@ -86,15 +90,14 @@ export class OutgoingExchange {
    * @throws {RaftError} the peer's error, or RAFT_UNREACHABLE; messages already taken from the outbox may be lost
    */
   async run(): Promise<void> {
-    const { identity, options, peer } = this.#deps;
+    const { address, identity, options, peer, pool } = this.#deps;
     const { signal } = this.#abort;
-    let connection: PeerConnection | undefined;
+    const pooled = pool.call({ ...this.#deps, signal }, exchangePath, () => this.finish("now"));
     try {
-      connection = await PeerConnection.open({ ...this.#deps, signal });
-      connection.onGoAway(() => this.finish("now"));
+      const stream = await pooled.stream;
       this.#waitTimer = this.#timeLimit(options.connectTimeoutMs, "answer");
-      const opening = openingFrame(identity, peer);
-      const call = new GrpcCall(connection.call(exchangePath), answerBytesMax, {
+      const opening = openingFrame(identity, peer, address);
+      const call = new GrpcCall(stream, answerBytesMax, {
         onMessage: (message) => this.#open(fromBinary(ExchangeResponseSchema, message)),
         onDrain: () => this.wake(),
       });
@@ -110,7 +113,7 @@ export class OutgoingExchange {
       this.#state = "ended";
       this.#waitTimer?.cancel();
       this.#finishTimer?.cancel();
-      await connection?.close();
+      await pooled.close();
     }
   }
 

@@ -33,11 +33,16 @@ export function peerContext(request: Pick<Http2ServerRequest, "stream">): Contex
   return createContextValues().set(certificateKey, session && certificateOf(session));
 }
 
+/** On a client's socket, Node returns the certificate only at the first call. */
+const certificates = new WeakMap<Http2Session, X509Certificate | undefined>();
+
 /** The certificate of the peer; undefined without one, without TLS, and after the session has ended. */
 export function certificateOf(session: Http2Session): X509Certificate | undefined {
   if (session.destroyed || session.encrypted !== true) return undefined;
   // An encrypted session always has a TLS socket.
-  return (session.socket as TLSSocket).getPeerX509Certificate();
+  if (!certificates.has(session))
+    certificates.set(session, (session.socket as TLSSocket).getPeerX509Certificate());
+  return certificates.get(session);
 }
 
 /** @throws {RaftError} RAFT_WRONG_NODE when there is a verifier and the certificate does not satisfy it */

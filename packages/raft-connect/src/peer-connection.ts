@@ -1,3 +1,4 @@
+import type { X509Certificate } from "node:crypto";
 import http2, {
   type ClientHttp2Session,
   type ClientHttp2Stream,
@@ -122,10 +123,20 @@ export class PeerConnection {
     });
   }
 
+  /** Whether the connection accepts further calls. */
+  get isOpen(): boolean {
+    return !this.#session.closed && !this.#session.destroyed;
+  }
+
+  /** The certificate of the server, if it has shown one. */
+  get certificate(): X509Certificate | undefined {
+    return certificateOf(this.#session);
+  }
+
   /** Opens a stream for a gRPC call, bypassing Connect. */
-  call(path: string): ClientHttp2Stream {
+  call(path: string, headers: OutgoingHttpHeaders | undefined): ClientHttp2Stream {
     return this.#session.request(
-      { ...this.#headers?.(), ...callHeaders, ":authority": this.#host, ":path": path },
+      { ...headers, ...callHeaders, ":authority": this.#host, ":path": path },
       { endStream: false },
     );
   }
@@ -140,7 +151,7 @@ export class PeerConnection {
     return new Promise((resolve) => {
       // Node would fail the stream on the next tick, possibly before Connect listens for errors, which would crash the
       // process.
-      if (this.#session.closed || this.#session.destroyed)
+      if (!this.isOpen)
         throw new ConnectError(
           `${this.authority} accepts no more calls on this connection`,
           Code.Unavailable,

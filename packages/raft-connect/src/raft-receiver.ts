@@ -7,10 +7,12 @@ import {
   type Clock,
   type Identity,
   type NodeId,
+  type Peer,
   RaftError,
   type SnapshotMessage,
   type TransportHandler,
 } from "@mon/raft";
+import { isAddress, withAddresses } from "@mon/raft/internal";
 import { decodeBatch, formatVersion } from "./batch.ts";
 import { connectErrorFromFailure } from "./failure.ts";
 import {
@@ -20,6 +22,7 @@ import {
   type InstallSnapshotRequest,
   type RaftPeer,
   RaftService,
+  type SnapshotHeader,
 } from "./gen/mon/v1/raft_pb.ts";
 import { assertSameCluster, assertSamePeer, identityFromPeer, peerFromIdentity } from "./identity.ts";
 import { IncomingCall } from "./incoming-call.ts";
@@ -41,11 +44,12 @@ interface Claim {
   readonly sender?: RaftPeer | undefined;
   readonly receiverNodeId: NodeId;
   readonly format: number;
+  readonly senderAddress: string;
 }
 
 /** An incoming `Exchange` stream of Raft messages, whose caller has been verified. */
 interface Exchange {
-  readonly peer: Identity;
+  readonly peer: Peer;
   readonly handler: TransportHandler;
   /** The key of the caller in the map of exchanges. */
   readonly key: string;
@@ -162,7 +166,7 @@ export class RaftReceiver {
       }
       const header = first.part.value;
       const peer = this.#admit(call, header, handler.identity, values.get(certificateKey));
-      const message = snapshotMessage(header.message, peer.nodeId, handler.identity.nodeId);
+      const message = snapshotMessage(header, peer.nodeId, handler.identity.nodeId);
       await handler.receiveSnapshot(peer, message, chunksOf(call, options.snapshotStallMs));
       return {};
     } catch (error) {
@@ -219,7 +223,7 @@ export class RaftReceiver {
     return handler;
   }
 
-  #admit(call: OpenCall, claim: Claim, own: Identity, certificate: X509Certificate | undefined): Identity {
+  #admit(call: OpenCall, claim: Claim, own: Identity, certificate: X509Certificate | undefined): Peer {
     if (claim.format !== formatVersion) {
       throw new RaftError(
         "RAFT_MALFORMED",
@@ -239,7 +243,7 @@ export class RaftReceiver {
       throw new RaftError("RAFT_WRONG_NODE", `the caller says that it is ${own.nodeId}, which is this node`);
     }
     assertCertificate(this.#deps.verifyPeer, certificate, peer.nodeId);
-    return peer;
+    return claim.senderAddress === "" ? peer : { ...peer, address: claim.senderAddress };
   }
 
   #refused(error: unknown, { peer }: OpenCall): ConnectError {
@@ -276,10 +280,17 @@ function deliver(batch: Uint8Array, { handler, peer }: Exchange): void {
   handler.receive(peer, messages);
 }
 
-function snapshotMessage(batch: Uint8Array, from: NodeId, to: NodeId): SnapshotMessage {
-  const [message, ...others] = decodeBatch(batch, from, to);
-  if (message?.type === "snapshot" && others.length === 0) return message;
-  throw new RaftError("RAFT_MALFORMED", "the header does not hold exactly one snapshot message");
+function snapshotMessage(header: SnapshotHeader, from: NodeId, to: NodeId): SnapshotMessage {
+  const [message, ...others] = decodeBatch(header.message, from, to);
+  if (message?.type !== "snapshot" || others.length > 0) {
+    throw new RaftError("RAFT_MALFORMED", "the header does not hold exactly one snapshot message");
+  }
+  const { addresses, timestampMs } = header;
+  if (!Object.values(addresses).every(isAddress) || !Number.isFinite(timestampMs)) {
+    throw new RaftError("RAFT_MALFORMED", "the header has an invalid address or timestamp");
+  }
+  const conf = withAddresses(message.snapshot.conf, addresses);
+  return { ...message, snapshot: { ...message.snapshot, conf, ...(timestampMs > 0 && { timestampMs }) } };
 }
 
 /**

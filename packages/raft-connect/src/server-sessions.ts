@@ -18,7 +18,8 @@ export const serverOptions: Readonly<ServerOptions> = Object.freeze({
   settings: Object.freeze({
     enablePush: false,
     initialWindowSize: 2 * MiB,
-    maxConcurrentStreams: 16,
+    // Each transport of a peer has one stream.
+    maxConcurrentStreams: 1_024,
     maxHeaderListSize: 16_384,
   }),
   maxHeaderListPairs: 64,

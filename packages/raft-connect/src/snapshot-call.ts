@@ -48,7 +48,7 @@ interface Source {
 }
 
 async function* parts(
-  { identity, options, peer }: PeerDeps,
+  { identity, address, options, peer }: PeerDeps,
   message: SnapshotMessage,
   source: Source,
 ): AsyncGenerator<Request, void, undefined> {
@@ -57,6 +57,9 @@ async function* parts(
     receiverNodeId: peer,
     format: formatVersion,
     message: encodeBatch([message]),
+    senderAddress: address ?? "",
+    addresses: { ...message.snapshot.conf.addresses },
+    timestampMs: message.snapshot.timestampMs ?? 0,
   };
   yield { part: { case: "header", value: header } };
   let offset = 0;

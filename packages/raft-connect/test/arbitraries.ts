@@ -22,10 +22,14 @@ const entry: fc.Arbitrary<Entry> = fc.record({
   data,
   timestampMs,
 });
-const step: fc.Arbitrary<ConfChangeStep> = fc.record({
-  kind: fc.constantFrom<ConfChangeStep["kind"][]>("addVoter", "addLearner", "remove"),
-  id,
-});
+const step: fc.Arbitrary<ConfChangeStep> = fc.record(
+  {
+    kind: fc.constantFrom<ConfChangeStep["kind"][]>("addVoter", "addLearner", "remove"),
+    id,
+    address: id,
+  },
+  { requiredKeys: ["kind", "id"] },
+);
 const head = { from: fc.constant("a"), to: fc.constant("b"), term: integer };
 const asked = {
   ...head,

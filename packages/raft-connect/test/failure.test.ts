@@ -296,7 +296,7 @@ describe("connections to a node", () => {
     b.server.on("session", ({ state }) => states.push(state.effectiveLocalWindowSize));
     const session = connectHttp2(addresses.get("b")!);
     const [settings] = await once(session, "remoteSettings");
-    expect(settings).toMatchObject({ initialWindowSize: 2 << 20, maxConcurrentStreams: 16 });
+    expect(settings).toMatchObject({ initialWindowSize: 2 << 20, maxConcurrentStreams: 1_024 });
     expect(states).toEqual([4 << 20]);
     session.destroy();
   });

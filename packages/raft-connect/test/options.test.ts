@@ -1,16 +1,9 @@
-import { createServer } from "node:http2";
 import { systemClock } from "@mon/raft";
 import { describe, expect, it } from "vitest";
 import { ConnectTransport, type ConnectTransportOptions } from "../src/index.ts";
 import { defaults, resolveOptions } from "../src/options.ts";
 
 const deps = { addressOf: () => undefined, clock: systemClock, random: { next: () => 0 } };
-
-it("refuses a second transport on a server", () => {
-  const server = createServer();
-  new ConnectTransport(deps).mount(server);
-  expect(() => new ConnectTransport(deps).mount(server)).toThrow("has a Raft transport already");
-});
 
 describe("options", () => {
   it("are refused if they are unknown or misplaced", () => {

@@ -86,8 +86,7 @@ export class FileSnapshotSink implements SnapshotSink {
     } finally {
       await onEnd();
     }
-    const { index, term, conf, confIndex } = this.#point;
-    return { index, term, conf, confIndex, sizeBytes: this.#sizeBytes, crc32: this.#checksum };
+    return { ...this.#point, sizeBytes: this.#sizeBytes, crc32: this.#checksum };
   }
 
   async abort(): Promise<void> {

@@ -3,7 +3,7 @@ import { crc32 } from "node:zlib";
 import { RaftError } from "@mon/raft";
 import { decodeConfState, encodeConfState, type SnapshotPoint } from "@mon/raft/core";
 import type { LogPosition, SnapshotMeta } from "@mon/raft/storage";
-import { getInteger, putInteger, viewOf } from "./bytes.ts";
+import { decodeText, getInteger, putInteger, viewOf } from "./bytes.ts";
 
 const magic = 0x4d52_534e; // MRSN
 const formatVersion = 1;
@@ -34,8 +34,11 @@ export function positionOfName(name: string): LogPosition | undefined {
 }
 
 /** Encodes the header that precedes a snapshot's content. */
-export function encodeSnapshotHead({ index, term, conf, confIndex }: SnapshotPoint): Buffer {
-  const confBytes = encodeConfState(conf);
+export function encodeSnapshotHead({ index, term, conf, confIndex, timestampMs }: SnapshotPoint): Buffer {
+  // The timestamp is a field of the membership's JSON, where earlier releases ignore it.
+  const confBytes = Buffer.from(
+    JSON.stringify({ ...JSON.parse(decodeText(encodeConfState(conf))), timestampMs }),
+  );
   const checksumAt = fixedHeadBytes + confBytes.length;
   const bytes = Buffer.alloc(checksumAt + checksumBytes);
   const view = viewOf(bytes);
@@ -112,11 +115,15 @@ export class SnapshotFile {
         );
       }
       const view = viewOf(head);
+      const json = head.subarray(fixedHeadBytes, start - checksumBytes);
+      const conf = decodeConfState(json);
+      const { timestampMs } = JSON.parse(decodeText(json)) as Pick<SnapshotPoint, "timestampMs">;
       const meta: SnapshotMeta = {
         index: getInteger(view, 12),
         term: getInteger(view, 20),
-        conf: decodeConfState(head.subarray(fixedHeadBytes, start - checksumBytes)),
+        conf,
         confIndex: getInteger(view, 28),
+        ...(timestampMs !== undefined && { timestampMs }),
         sizeBytes,
         crc32: checksum,
       };

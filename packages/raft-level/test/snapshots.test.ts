@@ -171,3 +171,18 @@ it("refuses everything once it is not known whether a snapshot that has its name
   await storage.close();
   expect(await storageAt(directory).snapshots.latest()).toMatchObject({ index: 6 });
 });
+
+it("opens a stored snapshot with addresses and a timestamp, and writes the same bytes", async () => {
+  const stored = await readFile(new URL("fixtures/addresses.snapshot", import.meta.url));
+  const directory = await temporaryDirectory();
+  const storage = storageAt(directory);
+  const addresses = { a: "http://127.0.0.1:7001" };
+  const members = { voters: ["a"], learners: ["b"], votersOutgoing: [], learnersNext: [], addresses };
+  const point = { index: 5, term: 1, conf: members, confIndex: 4, timestampMs: 1_767_225_600_000 };
+  const sink = await storage.snapshots.create(point);
+  await sink.write(Buffer.from("state"));
+  await sink.commit();
+  await storage.close();
+  expect(await readFile(`${directory}/snapshots/0000000000000005-0000000000000001.snapshot`)).toEqual(stored);
+  expect(await storageAt(directory).snapshots.latest()).toMatchObject(point);
+});

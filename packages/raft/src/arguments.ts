@@ -15,13 +15,28 @@ export function assertSteps(steps: readonly ConfChangeStep[]): void {
   if (!Array.isArray(steps)) {
     throw new TypeError(`expected steps to be an array, got ${typeName(steps)}`);
   }
-  for (const { kind, id } of steps) {
+  for (const { kind, id, address } of steps) {
     if (kind !== "addVoter" && kind !== "addLearner" && kind !== "remove") {
       throw new TypeError(`expected kind to be addVoter, addLearner or remove, got ${JSON.stringify(kind)}`);
     }
     if (typeof id !== "string" || id.length === 0 || id.length > 128) {
       throw new RangeError(`expected a node id of 1 to 128 characters, got ${describeValue(id, "string")}`);
     }
+    if (address !== undefined) assertAddress(address);
+  }
+}
+
+/** Returns whether a value can be the address of a node. Only the transport knows its syntax. */
+export function isAddress(value: unknown): value is string {
+  return typeof value === "string" && value.length > 0 && value.length <= 512;
+}
+
+/** @throws {RangeError} */
+export function assertAddress(address: unknown): void {
+  if (!isAddress(address)) {
+    throw new RangeError(
+      `expected an address of 1 to 512 characters, got ${describeValue(address, "string")}`,
+    );
   }
 }
 

@@ -10,11 +10,13 @@ import type { NodeId } from "./entry.ts";
 export interface ConfChangeStep {
   readonly kind: "addVoter" | "addLearner" | "remove";
   readonly id: NodeId;
+  /** Where the transport reaches an added node. Without it, a member keeps the address that it has. */
+  readonly address?: string;
 }
 
 /** A change of membership. Its steps take effect together, for any number of voters; each node may occur once. */
 export interface ConfChange {
   readonly steps: readonly ConfChangeStep[];
-  /** See {@link Entry.timestampMs}. */
+  /** When the change was requested, in milliseconds since the Unix epoch. For display only. */
   readonly timestampMs: number;
 }

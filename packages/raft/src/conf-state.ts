@@ -1,3 +1,4 @@
+import { isAddress } from "./arguments.ts";
 import type { NodeId } from "./entry.ts";
 import { RaftError } from "./errors.ts";
 
@@ -16,6 +17,8 @@ export interface ConfState {
   readonly votersOutgoing: readonly NodeId[];
   /** Voters of `votersOutgoing` that become learners when the joint membership ends. */
   readonly learnersNext: readonly NodeId[];
+  /** The addresses of those members that have one. Absent if none has. */
+  readonly addresses?: Readonly<Record<NodeId, string>>;
 }
 
 /** The membership of a new server. */
@@ -46,17 +49,37 @@ export function membersOf(conf: ConfState): NodeId[] {
   return [...new Set([...conf.voters, ...conf.votersOutgoing, ...conf.learners])].sort();
 }
 
+/** Returns the address that a membership records for a node. */
+export function addressIn({ addresses }: Pick<ConfState, "addresses">, id: NodeId): string | undefined {
+  return addresses !== undefined && Object.hasOwn(addresses, id) ? addresses[id] : undefined;
+}
+
+/** Returns a membership with other addresses. It keeps only those of its members. */
+export function withAddresses(conf: ConfState, addresses: ConfState["addresses"]): ConfState {
+  const { addresses: _, ...lists } = conf;
+  if (addresses === undefined) return lists;
+  const known = membersOf(conf).filter((id) => Object.hasOwn(addresses, id));
+  if (known.length === 0) return lists;
+  return { ...lists, addresses: Object.fromEntries(known.map((id) => [id, addresses[id]!])) };
+}
+
 /** Whether two memberships are the same. */
 export function sameConf(a: ConfState, b: ConfState): boolean {
-  return LISTS.every(
-    (list) => a[list].length === b[list].length && a[list].every((id, i) => id === b[list][i]),
+  return (
+    LISTS.every((list) => a[list].length === b[list].length && a[list].every((id, i) => id === b[list][i])) &&
+    (a.addresses === b.addresses || membersOf(a).every((id) => addressIn(a, id) === addressIn(b, id)))
   );
 }
 
-/** The bytes of a `config` entry: JSON with a version, fields in fixed order. Equal memberships give equal bytes. */
+/**
+ * The bytes of a `config` entry: JSON with a version, fields in fixed order. Equal memberships give equal bytes. Releases before 0.6
+ * ignore the addresses.
+ */
 export function encodeConfState(conf: ConfState): Uint8Array {
-  const { voters, learners, votersOutgoing, learnersNext } = conf;
-  return encoder.encode(JSON.stringify({ version: 1, voters, learners, votersOutgoing, learnersNext }));
+  const { voters, learners, votersOutgoing, learnersNext, addresses } = withAddresses(conf, conf.addresses);
+  return encoder.encode(
+    JSON.stringify({ version: 1, voters, learners, votersOutgoing, learnersNext, addresses }),
+  );
 }
 
 /**
@@ -82,12 +105,14 @@ export function decodeConfState(bytes: Uint8Array): ConfState {
     }
     return [...new Set(list as string[])].sort();
   });
-  return {
-    voters: voters!,
-    learners: learners!,
-    votersOutgoing: votersOutgoing!,
-    learnersNext: learnersNext!,
-  };
+  const { addresses = {} } = lists;
+  if (typeof addresses !== "object" || addresses === null || !Object.values(addresses).every(isAddress)) {
+    throw new RaftError("RAFT_MALFORMED", "expected addresses to be an object with an address for each id");
+  }
+  return withAddresses(
+    { voters: voters!, learners: learners!, votersOutgoing: votersOutgoing!, learnersNext: learnersNext! },
+    addresses as Record<NodeId, string>,
+  );
 }
 
 const LISTS = ["voters", "learners", "votersOutgoing", "learnersNext"] as const;

@@ -28,8 +28,11 @@ export interface Entry {
   readonly type: EntryType;
   readonly data: Uint8Array;
   /**
-   * The proposer's clock, in milliseconds since the Unix epoch; 0 when missing. For display and retention only: clocks differ, so
-   * neither order nor safety may depend on it.
+   * When the leader appended a command, in milliseconds since the Unix epoch. It is the same on all members, and never below that of
+   * an earlier command, so a state machine can expire locks by it. After a leader whose clock was ahead, it stands still until the
+   * clock of the next one has caught up.
+   *
+   * A command that a release before 0.6 has proposed or appended has the proposer's time instead, or 0.
    */
   readonly timestampMs: number;
 }
@@ -46,7 +49,7 @@ export interface LogPosition {
 export interface Proposal {
   /** Do not change the bytes after the call. */
   readonly data: Uint8Array;
-  /** See {@link Entry.timestampMs}. */
+  /** The timestamp of the entry. In a forwarded proposal, 0 asks the leader's driver to choose it. */
   readonly timestampMs: number;
 }
 

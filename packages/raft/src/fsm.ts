@@ -1,4 +1,4 @@
-import type { Entry } from "./entry.ts";
+import type { Entry, LogIndex } from "./entry.ts";
 
 /** A consistent view of the state machine at one index: quick to capture, written in the background. */
 export interface FsmSnapshot {
@@ -6,6 +6,14 @@ export interface FsmSnapshot {
   chunks(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
   /** Called once, when the snapshot is written or abandoned. */
   release?(): void;
+}
+
+/** The commands that a state machine on disk has applied before a restart. */
+export interface FsmHistory {
+  /** The bytes of the last snapshot, if there is one. They need not be read to their end. */
+  readonly snapshot: AsyncIterable<Uint8Array> | undefined;
+  /** The commands after that snapshot, up to {@link FSM.appliedIndex}, in batches. */
+  readonly commands: AsyncIterable<readonly Entry[]>;
 }
 
 /**
@@ -29,13 +37,33 @@ export interface FSM<Result = unknown> {
 
   /**
    * Replaces the state with a snapshot. If the snapshot is corrupt, iterating `chunks` throws, possibly only at the end. So
-   * replace the state only after the iteration has finished.
+   * replace the state only after the iteration has finished, or see {@link appliedIndex}.
    */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+
+  /**
+   * Makes this a state machine on disk. It is called once at the start, and returns the index of the last entry that was applied, or 0.
+   * The node continues after it, or restores its last snapshot if that is newer.
+   *
+   * Store the index atomically with the effects of `apply`, and include it in snapshots. The writes need no sync, as long as a crash loses
+   * only the last ones. `restore` first sets the index to 0, durably, and writes that of the snapshot last.
+   */
+  appliedIndex?(): LogIndex | Promise<LogIndex>;
+
+  /**
+   * Only for a wrapper, such as `withSessions`, that keeps state in memory beside a state machine on disk. It is called at the start
+   * instead of `restore`, and rebuilds that state without passing anything on.
+   */
+  recover?(history: FsmHistory): Promise<void>;
 
   /**
    * A fingerprint of the whole state, equal on members that applied the same entries. When present, members compare
    * it at equal index and report a difference.
    */
   hash?(): string;
+}
+
+/** Whether a state machine keeps its state over a restart. */
+export function isOnDisk(fsm: Pick<FSM, "appliedIndex">): boolean {
+  return typeof fsm.appliedIndex === "function";
 }

@@ -17,7 +17,7 @@ export type { Status } from "./core/status.ts";
 export type { Entry, LogIndex, NodeId, Term } from "./entry.ts";
 export type { ChangeRefusalReason } from "./errors.ts";
 export { RaftError, type RaftErrorCode } from "./errors.ts";
-export type { FSM, FsmSnapshot } from "./fsm.ts";
+export type { FSM, FsmHistory, FsmSnapshot } from "./fsm.ts";
 export { LogImage } from "./memory/log-image.ts";
 export { MemoryLogStore } from "./memory/memory-log-store.ts";
 export { MemoryNetwork } from "./memory/memory-network.ts";
@@ -32,7 +32,7 @@ export type { RaftMetrics } from "./node/metrics.ts";
 export type { RaftNodeOptions } from "./node/options.ts";
 export type { Applied } from "./node/pending-proposals.ts";
 export type { RaftNodeState } from "./node/raft-node.ts";
-export { type CallOptions, RaftNode, type RaftNodeConfig } from "./node/raft-node.ts";
+export { type AddOptions, type CallOptions, RaftNode, type RaftNodeConfig } from "./node/raft-node.ts";
 export type { RaftNodeDeps } from "./node/raft-node-deps.ts";
 export {
   type ResultCodec,
@@ -45,4 +45,4 @@ export { RaftSupervisor, type RaftSupervisorOptions } from "./node/supervisor.ts
 export { systemClock } from "./node/system-clock.ts";
 export type { Random } from "./random.ts";
 export type { Identity } from "./stable-store.ts";
-export type { Transport, TransportHandler } from "./transport.ts";
+export type { Peer, Transport, TransportHandler } from "./transport.ts";

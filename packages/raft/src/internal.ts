@@ -4,9 +4,18 @@
  * @packageDocumentation
  */
 
-export { assertOptionNames } from "./arguments.ts";
+export { assertOptionNames, isAddress } from "./arguments.ts";
 export type { ConfChangeStep } from "./conf-change.ts";
-export { emptyConfState, isJoint, isMember, isVoter, sameConf } from "./conf-state.ts";
+export {
+  emptyConfState,
+  isJoint,
+  isMember,
+  isVoter,
+  membersOf,
+  sameConf,
+  withAddresses,
+} from "./conf-state.ts";
 export { type EntryType, type LogIndex, MAX_INDEX, origin } from "./entry.ts";
 export { LogImage } from "./memory/log-image.ts";
+export { parseResult, stringifyResult, survivesJson } from "./node/json-result.ts";
 export { SimProcess, VirtualLoop } from "./testing/virtual-loop.ts";

@@ -10,6 +10,8 @@ export interface SnapshotPoint {
   readonly conf: ConfState;
   /** The index of the entry with `conf`, at most `index`; 0 for the first membership. */
   readonly confIndex: LogIndex;
+  /** No command up to `index` has a later timestamp. Absent before the first command, and in snapshots of releases before 0.6. */
+  readonly timestampMs?: number;
 }
 
 /** A complete snapshot. The store finds its bytes by (`index`, `term`). */

@@ -142,6 +142,19 @@ export function snapshotStoreConformance(name: string, fixture: SnapshotStoreFix
       expect(new Uint8Array(Buffer.concat(chunks))).toEqual(contents);
     });
 
+    it("keeps the addresses and the timestamp of a snapshot", async () => {
+      const { conf, ...position } = point(5, 1);
+      const at = {
+        ...position,
+        conf: { ...conf, addresses: { a: "http://127.0.0.1:1" } },
+        timestampMs: 1_767_225_600_000,
+      };
+      expect(await write(at, new Uint8Array([1]))).toMatchObject(at);
+      await store.close();
+      store = await fixture.reopen(store);
+      expect(await store.latest()).toMatchObject(at);
+    });
+
     it("can be closed twice", async () => {
       await store.close();
       await store.close();

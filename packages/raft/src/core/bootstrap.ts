@@ -1,3 +1,4 @@
+import { assertAddress } from "../arguments.ts";
 import { type ConfState, emptyConfState, encodeConfState } from "../conf-state.ts";
 import type { NodeId } from "../entry.ts";
 import type { LogBatch } from "../log-store.ts";
@@ -9,7 +10,17 @@ import { applyChange } from "./confchange/changer.ts";
  *
  * @throws {RaftError} RAFT_CHANGE_REFUSED when there is no voter or a node occurs twice
  */
-export function bootstrapBatch(voters: readonly NodeId[], learners: readonly NodeId[] = []): LogBatch {
+export function bootstrapBatch(
+  voters: readonly NodeId[],
+  learners: readonly NodeId[] = [],
+  addresses: Readonly<Record<NodeId, string>> = {},
+): LogBatch {
+  for (const [id, address] of Object.entries(addresses)) {
+    assertAddress(address);
+    if (!voters.includes(id) && !learners.includes(id)) {
+      throw new RangeError(`${id} has an address, but is not one of the first members`);
+    }
+  }
   const conf: ConfState = {
     ...applyChange(emptyConfState, {
       steps: [
@@ -20,6 +31,7 @@ export function bootstrapBatch(voters: readonly NodeId[], learners: readonly Nod
     }),
     votersOutgoing: [],
     learnersNext: [],
+    addresses,
   };
   const entry = { index: 1, term: 1, type: "config", data: encodeConfState(conf), timestampMs: 0 } as const;
   return {

@@ -14,6 +14,8 @@ export interface RaftLogOptions {
   readonly base: ConfAt;
   readonly applied: LogIndex;
   readonly maxCachedBytes: number;
+  /** See {@link RaftLog.timestampMs}. Default 0. */
+  readonly timestampMs?: number;
 }
 
 /**
@@ -39,8 +41,10 @@ export class RaftLog {
   /** The position of a reset, until its append is durable. */
   #reset: LogPosition | undefined;
   #resetWriting = false;
+  #timestampMs: number;
 
-  constructor({ state, base, applied, maxCachedBytes }: RaftLogOptions) {
+  constructor({ state, base, applied, maxCachedBytes, timestampMs = 0 }: RaftLogOptions) {
+    this.#timestampMs = timestampMs;
     this.#terms = new TermRuns(state.base, state.lastIndex, state.terms);
     this.#confs = new ConfHistory(base, state.configs);
     this.#tail = new LogTail(state.lastIndex + 1, maxCachedBytes);
@@ -92,6 +96,11 @@ export class RaftLog {
   /** The last durable index on this node. */
   get stable(): LogIndex {
     return this.#stable;
+  }
+
+  /** No command in the log or before its base has a later timestamp. */
+  get timestampMs(): number {
+    return this.#timestampMs;
   }
 
   /** Whether there is something to write. */
@@ -152,6 +161,9 @@ export class RaftLog {
       // A leader changes the membership only after the commit of the previous change, so that one is committed.
       this.commitTo(this.conf.index);
       this.#confs.push(entry);
+    }
+    if (entry.type === "command" && entry.timestampMs > this.#timestampMs) {
+      this.#timestampMs = entry.timestampMs;
     }
     this.#terms.push(entry.term);
     this.#tail.push(entry);
@@ -246,7 +258,8 @@ export class RaftLog {
   }
 
   /** Replaces the complete log by a snapshot, because later entries may conflict (§7). */
-  reset({ index, term, conf, confIndex }: SnapshotPoint): void {
+  reset({ index, term, conf, confIndex, timestampMs = 0 }: SnapshotPoint): void {
+    this.#timestampMs = Math.max(this.#timestampMs, timestampMs);
     this.#terms.reset({ index, term });
     this.#tail.reset(index + 1);
     this.#confs.reset({ index: confIndex, conf });

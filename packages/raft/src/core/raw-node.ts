@@ -22,8 +22,10 @@ export interface RawNodeState {
   readonly log: LogState;
   /** The newest snapshot in the store. Its index must be at least that of the log's base. */
   readonly snapshot?: SnapshotMeta | undefined;
-  /** The last index in the state machine: that of `snapshot` if it was restored, 0 if it is new. */
+  /** The last index in the state machine: 0 if it is new, that of `snapshot` if it was restored, or a later one if it is on disk. */
   readonly applied: LogIndex;
+  /** The timestamp of the last command in the log, for {@link RawNode.timestampMs}. Default 0. */
+  readonly timestampMs?: number;
 }
 
 /**
@@ -48,7 +50,10 @@ export class RawNode {
    *   compacted and there is no snapshot
    * @throws {RangeError} or {TypeError} when an option is out of its range
    */
-  constructor(input: RawNodeOptionsInput, { log: logState, snapshot, applied }: RawNodeState) {
+  constructor(
+    input: RawNodeOptionsInput,
+    { log: logState, snapshot, applied, timestampMs = 0 }: RawNodeState,
+  ) {
     const options = resolveRawNodeOptions(input);
     if (logState.base.index > (snapshot?.index ?? 0)) {
       throw new RaftError(
@@ -62,7 +67,13 @@ export class RawNode {
       snapshot === undefined
         ? { index: 0, conf: emptyConfState }
         : { index: Math.min(snapshot.confIndex, logState.base.index), conf: snapshot.conf };
-    const log = new RaftLog({ state: logState, base, applied: 0, maxCachedBytes: options.maxCachedBytes });
+    const log = new RaftLog({
+      state: logState,
+      base,
+      applied: 0,
+      maxCachedBytes: options.maxCachedBytes,
+      timestampMs: Math.max(timestampMs, snapshot?.timestampMs ?? 0),
+    });
     this.#raft = new Raft(options, logState.hardState ?? initialHardState, log, snapshot);
     this.#recover(snapshot, applied);
     this.#softState = this.#currentSoftState();
@@ -357,7 +368,13 @@ export class RawNode {
       `expected an index from ${log.base.index} to ${log.applied}, got ${index}`,
     );
     const { index: confIndex, conf } = log.confAt(index);
-    return { index, term, conf, confIndex };
+    const { timestampMs } = log;
+    return { index, term, conf, confIndex, ...(timestampMs > 0 && { timestampMs }) };
+  }
+
+  /** The latest timestamp of a command that this node has had. A driver gives new proposals at least this one. */
+  get timestampMs(): number {
+    return this.#raft.log.timestampMs;
   }
 
   /** The current membership and the index of its entry. */
@@ -434,13 +451,9 @@ export class RawNode {
         raft.restoring = snapshot;
       }
     }
-    if (applied > log.committed) {
-      throw new RaftError(
-        "RAFT_LOG_CORRUPT",
-        `the state machine is at entry ${applied}, beyond the commit index ${log.committed}`,
-        { index: applied },
-      );
-    }
+    assertInLog(applied, log.lastIndex);
+    // The stored commit index may lag behind a state machine on disk.
+    log.commitTo(applied);
     log.appliedTo(applied);
   }
 
@@ -529,6 +542,16 @@ export class RawNode {
     }
     return [];
   }
+}
+
+/** @throws {RaftError} RAFT_LOG_CORRUPT if the state machine has applied entries that the log lacks */
+export function assertInLog(applied: LogIndex, lastIndex: LogIndex): void {
+  if (applied <= lastIndex) return;
+  throw new RaftError(
+    "RAFT_LOG_CORRUPT",
+    `the state machine is at entry ${applied}, but the log ends at ${lastIndex}: they do not belong together, so start with both or neither`,
+    { index: applied },
+  );
 }
 
 const NO_LEADER = "no leader is known: try again after an election";

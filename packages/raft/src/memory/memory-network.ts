@@ -2,7 +2,7 @@ import type { NodeId } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { Message, SnapshotMessage } from "../message.ts";
 import type { Clock } from "../node/clock.ts";
-import type { Transport, TransportHandler } from "../transport.ts";
+import type { Peer, Transport, TransportHandler } from "../transport.ts";
 
 /**
  * A network between the nodes of one process. Messages are delivered in the next turn of the event loop; links can be cut.
@@ -49,7 +49,7 @@ export class MemoryNetwork {
         return;
       }
       try {
-        receiver.receive(sender.identity, passing);
+        receiver.receive(peerOf(sender), passing);
       } catch (error) {
         // The receiver refuses this peer, and reports that itself; a real transport would close the connection.
         if (!(error instanceof RaftError)) {
@@ -73,6 +73,10 @@ export class MemoryNetwork {
     if (sender === undefined || receiver === undefined || !this.passes(from, to, message)) {
       throw new RaftError("RAFT_UNREACHABLE", `${to} cannot be reached`);
     }
-    await receiver.receiveSnapshot(sender.identity, message, chunks);
+    await receiver.receiveSnapshot(peerOf(sender), message, chunks);
   }
+}
+
+function peerOf({ identity, address }: TransportHandler): Peer {
+  return address === undefined ? identity : { ...identity, address };
 }

@@ -1,8 +1,8 @@
-import { typeName } from "../arguments.ts";
+import { assertAddress, typeName } from "../arguments.ts";
 import type { FSM } from "../fsm.ts";
 import { raftNodeDefaults } from "./options.ts";
 
-const configNames = ["id", "clusterId", "bootstrap", ...Object.keys(raftNodeDefaults)];
+const configNames = ["id", "clusterId", "address", "bootstrap", ...Object.keys(raftNodeDefaults)];
 const depNames = ["fsm", "log", "stable", "snapshots", "transport", "clock", "random"];
 
 /**
@@ -17,6 +17,8 @@ export function checkConstructorArguments(config: object, deps: object | undefin
       throw new TypeError(`expected ${name} to be a string, got ${typeName(value)}`);
     }
   }
+  const address: unknown = Reflect.get(config, "address");
+  if (address !== undefined) assertAddress(address);
   const bootstrap = Reflect.get(config, "bootstrap");
   if (bootstrap !== undefined && !Array.isArray(bootstrap?.voters)) {
     throw new TypeError(
@@ -29,7 +31,7 @@ export function checkConstructorArguments(config: object, deps: object | undefin
   }
   checkFsm(Reflect.get(deps, "fsm"));
   for (const name of Object.keys(config)) {
-    if (name === "voters" || name === "learners") {
+    if (name === "voters" || name === "learners" || name === "addresses") {
       throw new TypeError(`RaftNode has no option ${name}: pass it as { bootstrap: { ${name} } }`);
     }
     if (!configNames.includes(name) && !depNames.includes(name)) {

@@ -1,5 +1,6 @@
+import { decodeConfState } from "../conf-state.ts";
 import { RawNode } from "../core/raw-node.ts";
-import type { NodeId } from "../entry.ts";
+import type { LogIndex, NodeId } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { LogState } from "../log-store.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
@@ -8,6 +9,7 @@ import type { Emitter, RaftNodeEvents } from "./events.ts";
 import { KnownPeers } from "./known-peers.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import { type RaftNodeOptions, ticksOf } from "./options.ts";
+import { PeerAddresses } from "./peer-addresses.ts";
 import type { RaftNodeDeps } from "./raft-node-deps.ts";
 import type { StableRecord } from "./stable-record.ts";
 import { TaskSet } from "./task-set.ts";
@@ -20,6 +22,11 @@ export interface EngineParts {
   readonly metrics: RaftMetrics;
   readonly log: LogState;
   readonly snapshot: SnapshotMeta | undefined;
+  readonly address: string | undefined;
+  /** The last entry that the state machine has. */
+  readonly applied: LogIndex;
+  /** The timestamp of the last command in the log. */
+  readonly timestampMs: number;
 }
 
 export interface EngineHandler {
@@ -39,6 +46,7 @@ export class Engine {
   readonly deps: EngineParts["deps"];
   readonly record: StableRecord;
   readonly peers: KnownPeers;
+  readonly addresses: PeerAddresses;
   readonly events: Emitter<RaftNodeEvents>;
   readonly metrics: RaftMetrics;
   readonly raw: RawNode;
@@ -53,7 +61,7 @@ export class Engine {
   /** Starts at a random number: answers to requests from before a restart may still arrive. */
   #lastRequestId: number;
 
-  constructor({ log, snapshot, ...parts }: EngineParts, handler: EngineHandler) {
+  constructor({ log, snapshot, applied, timestampMs, ...parts }: EngineParts, handler: EngineHandler) {
     const { options, deps, record } = parts;
     this.options = options;
     this.deps = deps;
@@ -71,11 +79,18 @@ export class Engine {
         electionTicks: ticksOf(options.electionTimeoutMs, options),
         heartbeatTicks: ticksOf(options.heartbeatMs, options),
       },
-      { log, snapshot, applied: snapshot?.index ?? 0 },
+      { log, snapshot, applied, timestampMs },
     );
+    this.addresses = new PeerAddresses(record.identity.nodeId, parts.address, this.raw);
     if (snapshot !== undefined) {
       // The node may have stopped between storing a snapshot and installing it.
       this.peers.skipTo(snapshot.confIndex);
+    }
+    // A state machine on disk has these entries already, but the node may have stopped before it recorded their effect on its peers.
+    for (const { index, data } of log.configs) {
+      if (index > (snapshot?.index ?? 0) && index <= applied) {
+        this.peers.follow({ conf: decodeConfState(data), index }, (error) => this.fail(error));
+      }
     }
     if (record.state.fenced) {
       this.raw.rebuild();
@@ -89,6 +104,11 @@ export class Engine {
   /** Aborted when the node stops. */
   get signal(): AbortSignal {
     return this.#abort.signal;
+  }
+
+  /** Returns the timestamp for a command that this node appends as the leader. It is never before that of an earlier command. */
+  timestampMs(): number {
+    return Math.max(this.deps.clock.now(), this.raw.timestampMs);
   }
 
   /** An id for a request to the leader, unique among those of this node, also after a restart. */

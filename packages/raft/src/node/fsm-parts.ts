@@ -1,6 +1,6 @@
 import { assertCommand } from "../arguments.ts";
 import type { Entry } from "../entry.ts";
-import type { FSM, FsmSnapshot } from "../fsm.ts";
+import { type FSM, type FsmSnapshot, isOnDisk } from "../fsm.ts";
 
 /** A part's index ("place") is encoded in one byte. */
 const partsMax = 256;
@@ -17,10 +17,14 @@ const headBytes = 5;
 export class FsmParts<Result> implements FSM<Result> {
   readonly #parts: readonly FSM<Result>[];
 
-  /** @throws {RangeError} for no parts, or more than 256 */
+  /** @throws {RangeError} for no parts, or more than 256; TypeError for a part on disk */
   constructor(parts: readonly FSM<Result>[]) {
     if (parts.length < 1 || parts.length > partsMax)
       throw new RangeError(`expected 1 to ${partsMax} parts, got ${parts.length}`);
+    if (parts.some(isOnDisk))
+      throw new TypeError(
+        "FsmParts cannot have a part with appliedIndex, because each start restores all parts",
+      );
     this.#parts = parts;
   }
 

@@ -1,7 +1,7 @@
 import type { LogPosition, NodeId } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { Message, SnapshotMessage } from "../message.ts";
-import type { Identity } from "../stable-store.ts";
+import type { Peer } from "../transport.ts";
 import type { Engine } from "./engine.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 
@@ -17,7 +17,7 @@ export class Inbox {
   }
 
   /** @throws {RaftError} as {@link TransportHandler.receive} */
-  receive(peer: Identity, messages: readonly Message[]): void {
+  receive(peer: Peer, messages: readonly Message[]): void {
     const engine = this.#engine;
     const { metrics } = engine;
     for (const message of this.#admit(peer, messages)) {
@@ -36,7 +36,7 @@ export class Inbox {
 
   /** @throws {RaftError} as {@link TransportHandler.receiveSnapshot} */
   async receiveSnapshot(
-    peer: Identity,
+    peer: Peer,
     message: SnapshotMessage,
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<void> {
@@ -91,18 +91,21 @@ export class Inbox {
    * log is ahead of this node's. The peer may have been legitimately replaced while this node was away. This node can learn
    * that only from a leader's log, and that peer may be the only one that can lead.
    */
-  #admit(peer: Identity, messages: readonly Message[]): readonly Message[] {
-    const { peers, raw, stopped } = this.#engine;
+  #admit(peer: Peer, messages: readonly Message[]): readonly Message[] {
+    const { addresses, peers, raw, stopped } = this.#engine;
     if (stopped) {
       throw new RaftError("RAFT_STOPPED", "the node has stopped");
     }
     try {
-      return peers.admit(peer, raw.conf, (error) => this.#engine.fail(error)) ? messages : [];
+      const isRecorded = peers.admit(peer, raw.conf, (error) => this.#engine.fail(error));
+      addresses.learn(peer.nodeId, peer.address);
+      return isRecorded ? messages : [];
     } catch (cause) {
       const error = RaftError.from(cause);
       const { last } = raw.status();
       const ahead = messages.filter((message) => isOfLeader(message) || isOfCandidateAfter(last, message));
       if (error.code === "RAFT_WRONG_INCARNATION" && ahead.length > 0) {
+        addresses.learn(peer.nodeId, peer.address);
         return ahead;
       }
       this.#refuse(error, peer.nodeId);

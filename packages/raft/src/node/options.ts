@@ -58,10 +58,13 @@ export interface RaftNodeOptions
   readonly appendTimeoutMs: number;
 
   /**
-   * A fixed number of entries between two snapshots; with 0, only {@link RaftNode.snapshot} takes them. By default a node waits for 8,192
-   * entries or 64 MiB of them, and until they have a half to three quarters of the size of its last snapshot.
+   * A fixed number of entries between two snapshots; with 0, only {@link RaftNode.snapshot} takes them. By default a node waits for
+   * `snapshotMinEntries` or 64 MiB of entries, and until they have a half to three quarters of the size of its last snapshot.
    */
   readonly snapshotEveryEntries: number | undefined;
+
+  /** The number of entries between two snapshots of a small state, unless `snapshotEveryEntries` is set. Default 8,192. */
+  readonly snapshotMinEntries: number;
 
   /**
    * How often members compare hashes of their state machines, in entries. Default 1,024; 0 for never. Each comparison costs a
@@ -94,6 +97,7 @@ export const raftNodeDefaults: Readonly<RaftNodeOptions> = Object.freeze({
   maxInboxMessages: 8192,
   appendTimeoutMs: 10_000,
   snapshotEveryEntries: undefined,
+  snapshotMinEntries: 8192,
   hashEveryEntries: 1024,
 });
 
@@ -150,4 +154,5 @@ const POSITIVE = [
   "maxPendingBytes",
   "maxInboxMessages",
   "appendTimeoutMs",
+  "snapshotMinEntries",
 ] as const;

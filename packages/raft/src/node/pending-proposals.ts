@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import {
   type Entry,
   entrySize,
@@ -270,15 +271,10 @@ export class PendingProposals<Result> {
       }
     }
     const again: PendingProposal<Result>[] = [];
-    const unclaimed = new Map<number, Entry[]>();
-    for (const { entry } of this.#unclaimed.values()) {
-      const entries = unclaimed.get(entry.timestampMs) ?? [];
-      entries.push(entry);
-      unclaimed.set(entry.timestampMs, entries);
-    }
-    // The match is not certain: another node may have proposed the same bytes in the same millisecond.
-    const mayBeApplied = ({ proposal: { data, timestampMs } }: PendingProposal<Result>): boolean =>
-      unclaimed.get(timestampMs)?.some((entry) => sameBytes(entry.data, data)) === true;
+    const unclaimed = new Set([...this.#unclaimed.values()].map(({ entry }) => crc32(entry.data)));
+    // The match is not certain: another node may have proposed the same bytes.
+    const mayBeApplied = ({ proposal }: PendingProposal<Result>): boolean =>
+      unclaimed.has(crc32(proposal.data));
     for (const [requestId, { after, batch, term: asked }] of this.#forwarded) {
       if (asked < term) {
         this.#forwarded.delete(requestId);
@@ -342,10 +338,6 @@ export class PendingProposals<Result> {
     this.#count--;
     this.#bytes -= proposal.data.byteLength;
   }
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.byteLength === b.byteLength && a.every((byte, at) => byte === b[at]);
 }
 
 function lostAt(index: LogIndex, term: Term): string {

@@ -1,9 +1,10 @@
 import type { LogIndex } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import { Deferred } from "./deferred.ts";
+import type { Engine } from "./engine.ts";
 
 interface PendingRead {
-  readonly run: () => void;
+  readonly query: () => unknown;
   readonly deferred: Deferred<unknown>;
   readonly deadline: number;
 }
@@ -25,12 +26,18 @@ export class PendingReads {
   #queue: PendingRead[] = [];
   readonly #asked = new Map<number, { readonly reads: PendingRead[]; readonly askedAt: number }>();
   #confirmed: Confirmed[] = [];
-  readonly #nextRequestId: () => number;
+  /** The reads whose asynchronous query has started. */
+  readonly #running = new Set<PendingRead>();
+  readonly #engine: Pick<Engine, "nextRequestId" | "wake">;
   #count = 0;
 
-  /** @param nextRequestId - returns an id that is unique also after a restart */
-  constructor(maxReads: number, timeoutTicks: number, retryTicks: number, nextRequestId: () => number) {
-    this.#nextRequestId = nextRequestId;
+  constructor(
+    maxReads: number,
+    timeoutTicks: number,
+    retryTicks: number,
+    engine: Pick<Engine, "nextRequestId" | "wake">,
+  ) {
+    this.#engine = engine;
     this.#maxReads = maxReads;
     this.#timeoutTicks = timeoutTicks;
     this.#retryTicks = retryTicks;
@@ -46,20 +53,22 @@ export class PendingReads {
     return this.#confirmed.length > 0;
   }
 
+  /** Whether an asynchronous query is running. The state machine must not change meanwhile. */
+  get running(): boolean {
+    return this.#running.size > 0;
+  }
+
   /** @throws {RaftError} RAFT_OVERLOADED when too many are pending */
-  add<Value>(query: () => Value, now: number, signal: AbortSignal | undefined): Promise<Value> {
+  add<Value>(
+    query: () => Value | PromiseLike<Value>,
+    now: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Value> {
     if (this.#count >= this.#maxReads) {
       throw new RaftError("RAFT_OVERLOADED", `${this.#count} reads are pending: try again later`);
     }
     const deferred = new Deferred<Value>(signal);
-    const run = (): void => {
-      try {
-        deferred.resolve(query());
-      } catch (error) {
-        deferred.reject(error);
-      }
-    };
-    this.#queue.push({ run, deferred: deferred as Deferred<unknown>, deadline: now + this.#timeoutTicks });
+    this.#queue.push({ query, deferred: deferred as Deferred<unknown>, deadline: now + this.#timeoutTicks });
     this.#count++;
     return deferred.promise;
   }
@@ -70,7 +79,7 @@ export class PendingReads {
    * @param ask - sends the request; when it throws RAFT_NOT_LEADER, the reads stay queued
    */
   ask(now: number, ask: (requestId: number) => void): void {
-    const requestId = this.#nextRequestId();
+    const requestId = this.#engine.nextRequestId();
     try {
       ask(requestId);
     } catch (error) {
@@ -116,10 +125,7 @@ export class PendingReads {
         continue;
       }
       for (const read of group.reads) {
-        this.#count--;
-        if (!read.deferred.settled) {
-          read.run();
-        }
+        this.#run(read);
       }
     }
     this.#confirmed = waiting;
@@ -140,6 +146,12 @@ export class PendingReads {
       this.#end(read, new RaftError("RAFT_TIMEOUT", "no leader confirmed the read in time: try again"));
       return false;
     };
+    for (const read of this.#running) {
+      if (read.deadline <= now) {
+        this.#running.delete(read);
+        this.#end(read, new RaftError("RAFT_TIMEOUT", "the query did not finish within readTimeoutMs"));
+      }
+    }
     this.#queue = this.#queue.filter(inTime);
     this.#confirmed = this.#confirmed
       .map(({ index, reads }) => ({ index, reads: reads.filter(inTime) }))
@@ -154,11 +166,40 @@ export class PendingReads {
   /** Rejects all reads. */
   refuse(error: RaftError): void {
     this.retry();
-    for (const read of [...this.#queue, ...this.#confirmed.flatMap(({ reads }) => reads)]) {
+    for (const read of [...this.#queue, ...this.#confirmed.flatMap(({ reads }) => reads), ...this.#running]) {
       this.#end(read, error);
     }
+    this.#running.clear();
     this.#queue = [];
     this.#confirmed = [];
+  }
+
+  #run(read: PendingRead): void {
+    const { query, deferred } = read;
+    try {
+      const value = deferred.settled ? undefined : query();
+      if (typeof (value as PromiseLike<unknown> | undefined)?.then === "function") {
+        this.#running.add(read);
+        void this.#finish(read, value as PromiseLike<unknown>);
+        return;
+      }
+      deferred.resolve(value);
+    } catch (error) {
+      deferred.reject(error);
+    }
+    this.#count--;
+  }
+
+  async #finish(read: PendingRead, value: PromiseLike<unknown>): Promise<void> {
+    try {
+      read.deferred.resolve(await value);
+    } catch (error) {
+      read.deferred.reject(error);
+    }
+    if (this.#running.delete(read)) {
+      this.#count--;
+      this.#engine.wake();
+    }
   }
 
   #end(read: PendingRead, error: unknown): void {

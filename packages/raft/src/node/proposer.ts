@@ -1,4 +1,4 @@
-import type { Entry, LogPosition } from "../entry.ts";
+import type { Entry, LogPosition, Proposal } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { ProposeOutcome } from "../message.ts";
 import type { Engine } from "./engine.ts";
@@ -21,7 +21,7 @@ export class Proposer<Result> {
 
   /** @throws {RaftError} RAFT_PROPOSAL_TOO_LARGE or RAFT_OVERLOADED */
   propose(data: Uint8Array, signal: AbortSignal | undefined): Promise<Applied<Result>> {
-    const { deps, metrics, options, ticks } = this.#engine;
+    const { metrics, options, ticks } = this.#engine;
     const { maxEntryBytes } = options;
     if (data.byteLength > maxEntryBytes) {
       throw new RaftError(
@@ -29,7 +29,7 @@ export class Proposer<Result> {
         `expected a proposal of at most ${maxEntryBytes} bytes, got ${data.byteLength}`,
       );
     }
-    const promise = this.#pending.add({ data, timestampMs: deps.clock.now() }, ticks, signal);
+    const promise = this.#pending.add({ data, timestampMs: 0 }, ticks, signal);
     const { count, bytes } = this.#pending;
     metrics.pendingProposalsMax = Math.max(metrics.pendingProposalsMax, count);
     metrics.pendingBytesMax = Math.max(metrics.pendingBytesMax, bytes);
@@ -52,13 +52,22 @@ export class Proposer<Result> {
       return;
     }
     try {
-      this.#pending.place(batch, raw.propose(batch.map(({ proposal }) => proposal)));
+      this.#pending.place(batch, raw.propose(this.stamped(batch.map(({ proposal }) => proposal))));
     } catch (error) {
       if (!(error instanceof RaftError) || error.code === "RAFT_INVARIANT") {
         throw error;
       }
       this.#pending.refuse(batch, error);
     }
+  }
+
+  /**
+   * Gives proposals the leader's time. Followers of releases before 0.6 forward their own time, and must keep it: they find their
+   * entries by it after a change of the leader, and would otherwise propose them a second time.
+   */
+  stamped(proposals: readonly Proposal[]): Proposal[] {
+    const nowMs = this.#engine.timestampMs();
+    return proposals.map(({ data, timestampMs }) => ({ data, timestampMs: timestampMs || nowMs }));
   }
 
   /** Handles the leader's answer. */

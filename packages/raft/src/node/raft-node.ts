@@ -23,11 +23,17 @@ import type { RaftNodeDeps } from "./raft-node-deps.ts";
 import { RunningNode } from "./running-node.ts";
 import { StableRecord } from "./stable-record.ts";
 import { StateMachine } from "./state-machine.ts";
+import { lastTimestampMs } from "./stored-commands.ts";
 
 /** The identity and options of a {@link RaftNode}. */
 export interface RaftNodeConfig extends Partial<RaftNodeOptions> {
   readonly id: NodeId;
   readonly clusterId: string;
+  /**
+   * Where peers reach this node, in the syntax of the transport. They learn it when this node connects, and the leader records it in
+   * the membership. To move a member, start it with another address.
+   */
+  readonly address?: string | undefined;
   /**
    * The members of a new cluster, the same on each of them. Used only when the log is empty. Omit it for a node that joins an
    * existing cluster: it waits for the log from the leader.
@@ -35,7 +41,11 @@ export interface RaftNodeConfig extends Partial<RaftNodeOptions> {
    * Set it only for a node that never ran. A node that lost its disk must not get it, because it would forget its votes.
    */
   readonly bootstrap?:
-    | { readonly voters: readonly NodeId[]; readonly learners?: readonly NodeId[] }
+    | {
+        readonly voters: readonly NodeId[];
+        readonly learners?: readonly NodeId[];
+        readonly addresses?: Readonly<Record<NodeId, string>>;
+      }
     | undefined;
 }
 
@@ -44,6 +54,12 @@ export type RaftNodeState = "idle" | "starting" | "running" | "stopping" | "stop
 /** Cancels the wait for a call; its effect may still happen. */
 export interface CallOptions {
   readonly signal?: AbortSignal;
+}
+
+/** The options of adding a member. */
+export interface AddOptions extends CallOptions {
+  /** Where the transport reaches the node. The membership records it. */
+  readonly address?: string;
 }
 
 /**
@@ -116,6 +132,11 @@ export class RaftNode<Result = unknown> {
       : { ...status, role: "follower", leaderId: undefined, transferTarget: undefined, progress: [] };
   }
 
+  /** Returns where a node is reached, as far as this one knows: from the membership, or from a connection of that node. */
+  addressOf(id: NodeId): string | undefined {
+    return this.#running?.addressOf(id);
+  }
+
   /** Adds a listener. @returns a function that removes it */
   on<Name extends keyof RaftNodeEvents>(
     name: Name,
@@ -125,7 +146,7 @@ export class RaftNode<Result = unknown> {
   }
 
   /**
-   * Opens the storage, restores the state machine from the newest snapshot, and joins the cluster. Resolves when the node can
+   * Opens the storage, brings the state machine up to the newest snapshot, and joins the cluster. Resolves when the node can
    * receive messages; there may be no leader yet (see {@link waitForLeader}).
    *
    * @throws {RaftError} RAFT_LOG_CORRUPT, RAFT_SNAPSHOT_CORRUPT or RAFT_SNAPSHOT_MISSING when storage is damaged;
@@ -193,11 +214,12 @@ export class RaftNode<Result = unknown> {
    * Runs a linearizable query on this node's state machine: after it has applied everything that was committed in the cluster
    * when `read` was called. Works on any member.
    *
-   * @param query - synchronous; must not change the state machine
+   * @param query - must not change the state machine. If it returns a promise, this node applies no entries until that is settled, for
+   *   at most `readTimeoutMs`. So it must not wait for a proposal or another read
    * @throws {RaftError} RAFT_TIMEOUT when no leader confirmed in time; RAFT_FENCED when this member's state machine
    *   has diverged; RAFT_OVERLOADED; RAFT_STOPPED. Safe to repeat
    */
-  async read<Value>(query: () => Value, options: CallOptions = {}): Promise<Value> {
+  async read<Value>(query: () => Value | PromiseLike<Value>, options: CallOptions = {}): Promise<Value> {
     if (typeof query !== "function") {
       throw new TypeError(`expected query to be a function, got ${typeName(query)}`);
     }
@@ -250,13 +272,18 @@ export class RaftNode<Result = unknown> {
    * Adds a voter. Start the node first: if the majority needs it and it does not respond, the change is refused. If it has to catch up on
    * a long log, add it as a learner, and {@link promote} it later.
    */
-  addVoter(id: NodeId, options?: CallOptions): Promise<ConfState> {
-    return this.changeMembership([{ kind: "addVoter", id }], options);
+  addVoter(id: NodeId, options?: AddOptions): Promise<ConfState> {
+    return this.#add("addVoter", id, options);
   }
 
   /** Adds a member that gets the log, but does not vote. */
-  addLearner(id: NodeId, options?: CallOptions): Promise<ConfState> {
-    return this.changeMembership([{ kind: "addLearner", id }], options);
+  addLearner(id: NodeId, options?: AddOptions): Promise<ConfState> {
+    return this.#add("addLearner", id, options);
+  }
+
+  #add(kind: ConfChangeStep["kind"], id: NodeId, options: AddOptions | undefined): Promise<ConfState> {
+    const address = options?.address;
+    return this.changeMembership([{ kind, id, ...(address !== undefined && { address }) }], options);
   }
 
   /**
@@ -359,10 +386,10 @@ export class RaftNode<Result = unknown> {
     const machine = new StateMachine(fsm, snapshots, this.#options.hashEveryEntries, (index, hash) =>
       running?.hashed(index, hash),
     );
-    if (snapshot !== undefined) {
-      await machine.restore(snapshot);
-    }
     running = new RunningNode({
+      ...(await machine.resume(log, identified.log.lastIndex, snapshot)),
+      timestampMs: await lastTimestampMs(log, identified.log),
+      address: this.#config.address,
       options: this.#options,
       deps: this.#deps,
       record: new StableRecord(stable, identified.stable),
@@ -420,7 +447,7 @@ export class RaftNode<Result = unknown> {
       const batch: LogBatch =
         bootstrap === undefined
           ? { hardState: initialHardState, reset: undefined, entries: [] }
-          : bootstrapBatch(bootstrap.voters, bootstrap.learners);
+          : bootstrapBatch(bootstrap.voters, bootstrap.learners, bootstrap.addresses);
       await log.append(batch);
       const image = new LogImage();
       image.append(batch);

@@ -9,7 +9,7 @@ import { RaftError } from "../errors.ts";
 import type { Message, SnapshotMessage } from "../message.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
 import type { Identity } from "../stable-store.ts";
-import type { TransportHandler } from "../transport.ts";
+import type { Peer, TransportHandler } from "../transport.ts";
 import { Applier } from "./applier.ts";
 import { DivergenceMonitor } from "./divergence-monitor.ts";
 import { Engine, type EngineParts } from "./engine.ts";
@@ -30,6 +30,8 @@ import { Ticker } from "./ticker.ts";
 
 export interface RunningNodeParts<Result> extends EngineParts {
   readonly machine: StateMachine<Result>;
+  /** The size of the commands that the state machine has applied since the last snapshot. */
+  readonly appliedBytes: number;
   /** Called once, after the node has failed and stopped. */
   readonly onFailure: (error: RaftError) => void;
 }
@@ -58,7 +60,7 @@ export class RunningNode<Result> implements TransportHandler {
   readonly #leaderWaiters = new LeaderWaiters();
   #role: SoftState | undefined;
 
-  constructor({ machine, onFailure, ...parts }: RunningNodeParts<Result>) {
+  constructor({ machine, appliedBytes, onFailure, ...parts }: RunningNodeParts<Result>) {
     const { deps, metrics, options, snapshot } = parts;
     this.#engine = new Engine(parts, {
       turn: () => this.#turn(),
@@ -79,14 +81,14 @@ export class RunningNode<Result> implements TransportHandler {
     this.#applier = new Applier(engine, machine, (application, results) =>
       this.#applied(application, results),
     );
-    this.#snapshots = new SnapshotWorker(engine, machine, this.#applier, snapshot);
+    this.#snapshots = new SnapshotWorker(engine, machine, this.#applier, snapshot, appliedBytes);
     this.#proposer = new Proposer(engine);
     const electionTicks = ticksOf(options.electionTimeoutMs, options);
     this.#reads = new PendingReads(
       options.maxPendingReads,
       ticksOf(options.readTimeoutMs, options),
       electionTicks,
-      () => engine.nextRequestId(),
+      engine,
     );
     const timeoutTicks = ticksOf(options.proposalTimeoutMs, options);
     this.#changes = new PendingChanges({ timeoutTicks, jointTicks: electionTicks });
@@ -103,6 +105,14 @@ export class RunningNode<Result> implements TransportHandler {
 
   get identity(): Identity {
     return this.#engine.record.identity;
+  }
+
+  get address(): string | undefined {
+    return this.#engine.addresses.own;
+  }
+
+  addressOf(id: NodeId): string | undefined {
+    return this.#engine.addresses.of(id);
   }
 
   get status(): Status {
@@ -134,7 +144,7 @@ export class RunningNode<Result> implements TransportHandler {
     return promise;
   }
 
-  read<Value>(query: () => Value, signal: AbortSignal | undefined): Promise<Value> {
+  read<Value>(query: () => Value | PromiseLike<Value>, signal: AbortSignal | undefined): Promise<Value> {
     this.#divergence.assertNotFenced();
     const promise = this.#countOverload(() => this.#reads.add(query, this.#engine.ticks, signal));
     this.#engine.metrics.reads++;
@@ -146,9 +156,10 @@ export class RunningNode<Result> implements TransportHandler {
     const engine = this.#engine;
     // The steps are copied, because the change may be appended after this call has returned.
     const change = {
-      steps: steps.map(({ kind, id }) => ({ kind, id })),
+      steps: steps.map(({ kind, id, address }) => ({ kind, id, ...(address !== undefined && { address }) })),
       timestampMs: engine.deps.clock.now(),
     };
+    engine.addresses.expect(steps);
     engine.wake();
     const requestId = engine.nextRequestId();
     if (engine.raw.status().role === "leader" || !engine.options.forwardProposals) {
@@ -183,15 +194,11 @@ export class RunningNode<Result> implements TransportHandler {
 
   // ── From the transport ────────────────────────────────────────────────────────────────────────────────────────
 
-  receive(peer: Identity, messages: readonly Message[]): void {
+  receive(peer: Peer, messages: readonly Message[]): void {
     this.#inbox.receive(peer, messages);
   }
 
-  receiveSnapshot(
-    peer: Identity,
-    message: SnapshotMessage,
-    chunks: AsyncIterable<Uint8Array>,
-  ): Promise<void> {
+  receiveSnapshot(peer: Peer, message: SnapshotMessage, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     return this.#inbox.receiveSnapshot(peer, message, chunks);
   }
 
@@ -261,6 +268,7 @@ export class RunningNode<Result> implements TransportHandler {
       for (let ready = raw.ready(); ready !== undefined && !engine.stopped; ready = raw.ready()) {
         this.#handle(ready);
       }
+      this.#apply();
       // A query must not run while the state machine applies entries.
       if (this.#reads.confirmedWaiting && !this.#machine.busy) {
         this.#reads.serve(raw.status().applied);
@@ -279,13 +287,29 @@ export class RunningNode<Result> implements TransportHandler {
         this.#divergence.step(message);
         return;
       case "propose":
+        this.#stepRequest({ ...message, proposals: this.#proposer.stamped(message.proposals) });
+        return;
       case "proposeChange":
+        this.#engine.addresses.expect(message.change.steps);
+        this.#stepRequest(message);
+        return;
       case "readIndex":
-        this.#engine.raw.step(message);
-        this.#sender.requested(message.from);
+        this.#stepRequest(message);
         return;
       default:
         this.#engine.raw.step(message);
+    }
+  }
+
+  #stepRequest(message: Message): void {
+    this.#engine.raw.step(message);
+    this.#sender.requested(message.from);
+  }
+
+  /** Continues to apply entries, unless a query is reading the state machine. Later queries wait for those entries. */
+  #apply(): void {
+    if (!this.#reads.running && !this.#engine.stopped) {
+      this.#applier.continue();
     }
   }
 
@@ -295,6 +319,10 @@ export class RunningNode<Result> implements TransportHandler {
     engine.metrics.ticks++;
     this.#logWorker.assertInTime();
     engine.raw.tick();
+    engine.addresses.record(engine.deps.clock.now());
+    if (engine.ticks % ticksOf(engine.options.electionTimeoutMs / 2, engine.options) === 0) {
+      this.#sender.send(engine.addresses.announcements());
+    }
     this.#divergence.tick();
     this.#proposer.expire();
     this.#reads.expire(engine.ticks);
@@ -316,7 +344,7 @@ export class RunningNode<Result> implements TransportHandler {
     if (ready.apply !== undefined) {
       this.#applier.take(ready.apply);
     }
-    this.#applier.continue();
+    this.#apply();
     for (const fetch of ready.fetches) {
       this.#logWorker.fetch(fetch);
     }

@@ -1,7 +1,7 @@
 import { assertOptionNames, describeValue } from "../arguments.ts";
 import type { Entry, LogIndex } from "../entry.ts";
 import { RaftError } from "../errors.ts";
-import type { FSM, FsmSnapshot } from "../fsm.ts";
+import { type FSM, type FsmHistory, type FsmSnapshot, isOnDisk } from "../fsm.ts";
 import { parseResult, stringifyResult, survivesJson } from "./json-result.ts";
 import {
   decodeSessionCommand,
@@ -36,7 +36,10 @@ export type SessionResult<Result> =
       /** Whether the command had been applied before; then this is its first result. */
       readonly repeated: boolean;
     }
-  /** The command was applied before, but JSON could not keep its result. A `codec` keeps it. */
+  /**
+   * The command was applied before, but its result was not kept: JSON cannot hold it, which a `codec` solves, or the state machine is on
+   * disk and has restarted since.
+   */
   | { readonly kind: "unavailable" }
   /**
    * Not applied by this proposal: the session was evicted, skipped a command, or has applied a later one. An earlier proposal of the
@@ -60,7 +63,7 @@ export function withSessions<Result>(
   return new SessionMachine(fsm, options.maxSessions ?? 4096, options.codec);
 }
 
-/** What the default codec has not kept of a result: that it was undefined, or some of its data. */
+/** What was not kept of a result: that it was undefined, or some of its data. */
 type Loss = "undefined" | "data";
 
 type SessionRow = [id: string, serial: number, resultInBase64: string, loss?: Loss];
@@ -84,6 +87,7 @@ type Decision =
 
 class SessionMachine<Result> implements FSM<SessionResult<Result>> {
   readonly hash?: () => string;
+  readonly appliedIndex?: () => LogIndex | Promise<LogIndex>;
   readonly #fsm: FSM<Result>;
   readonly #maxSessions: number;
   readonly #codec: ResultCodec<Result>;
@@ -102,13 +106,20 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
         `expected maxSessions to be an integer of at least 1, got ${describeValue(maxSessions, "number")}`,
       );
     }
+    if (isOnDisk(fsm) && fsm.recover !== undefined) {
+      throw new TypeError(
+        "withSessions cannot wrap a state machine that has recover: wrap them in the other order",
+      );
+    }
     this.#fsm = fsm;
     this.#maxSessions = maxSessions;
     this.#codec = codec ?? json();
     this.#hasOwnCodec = codec !== undefined;
+    if (isOnDisk(fsm)) this.appliedIndex = () => fsm.appliedIndex!();
     if (fsm.hash !== undefined) {
-      // Members of 0.5 record no losses, and must get the same hash.
-      this.hash = () => `${fsm.hash!()} ${this.#sessionsText(false)}`;
+      // Members of 0.5 record no losses, and must get the same hash. Members on disk may differ in the results that they have kept.
+      const detail = isOnDisk(fsm) ? "serials" : "results";
+      this.hash = () => `${fsm.hash!()} ${this.#sessionsText(detail)}`;
     }
   }
 
@@ -124,7 +135,7 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
   }
 
   async snapshot(): Promise<FsmSnapshot> {
-    const header = encoder.encode(`${this.#sessionsText(true)}\n`);
+    const header = encoder.encode(`${this.#sessionsText("losses")}\n`);
     const inner = await this.#fsm.snapshot();
     return {
       async *chunks() {
@@ -139,6 +150,25 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
     const rest = new HeaderReader(chunks);
     const header = await rest.header();
     await this.#fsm.restore(rest.chunks());
+    this.#load(header);
+  }
+
+  /** Brings the sessions to the index of the state machine. The results of the commands after the snapshot are lost. */
+  async recover({ snapshot, commands }: FsmHistory): Promise<void> {
+    if (snapshot !== undefined) {
+      const reader = new HeaderReader(snapshot);
+      this.#load(await reader.header());
+      await reader.close();
+    }
+    for await (const entries of commands) {
+      for (const entry of entries) {
+        const decision = this.#decide(entry);
+        if (decision.kind === "apply") decision.session.loss = "data";
+      }
+    }
+  }
+
+  #load(header: string): void {
     const parsed = JSON.parse(header) as SessionsHeader;
     this.#floor = Array.isArray(parsed) ? undefined : parsed.floor;
     this.#sessions = new Map(
@@ -205,10 +235,10 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
       this.#floor = Math.max(this.#floor, since + 1);
   }
 
-  #sessionsText(withLosses: boolean): string {
+  #sessionsText(detail: "serials" | "results" | "losses"): string {
     const sessions = [...this.#sessions].map(([id, { serial, result, loss }]): SessionRow => {
-      const text = Buffer.from(result).toString("base64");
-      return withLosses && loss !== undefined ? [id, serial, text, loss] : [id, serial, text];
+      const text = detail === "serials" ? "" : Buffer.from(result).toString("base64");
+      return detail === "losses" && loss !== undefined ? [id, serial, text, loss] : [id, serial, text];
     });
     const header: SessionsHeader = this.#floor === undefined ? sessions : { floor: this.#floor, sessions };
     return JSON.stringify(header);
@@ -236,6 +266,10 @@ class HeaderReader {
       read.push(next.value);
     }
     throw new RaftError("RAFT_SNAPSHOT_CORRUPT", "the snapshot ends before its list of sessions");
+  }
+
+  async close(): Promise<void> {
+    await this.#chunks.return?.();
   }
 
   async *chunks(): AsyncIterable<Uint8Array> {

@@ -1,32 +1,40 @@
 import type { Application } from "../core/ready.ts";
 import type { Status } from "../core/status.ts";
 import type { LogIndex, NodeId } from "../entry.ts";
+import type { RaftNodeOptions } from "./options.ts";
 
-/** Without a fixed number of entries, a snapshot waits for this many, or for this many bytes of them. */
-const logMin = { entries: 8192, bytes: 64 << 20 } as const;
+/** Without a fixed number of entries, a snapshot waits for `snapshotMinEntries`, or for this many bytes of entries. */
+const logBytesMin = 64 << 20;
 /** It also waits until the log since the last one has this share of its size, so snapshots write at most twice what the log does. */
 const logShare = { min: 1 / 2, max: 3 / 4 } as const;
 /** What an entry takes in a log beside its data. */
 const entryBytes = 32;
 
 /** A leader keeps its log for members that are catching up through at most this many snapshots in a row. */
-const keptSnapshotsMax = 8;
+export const keptSnapshotsMax = 8;
 
 /** Decides when a node takes its next snapshot, and which entries it then keeps. */
 export class SnapshotPolicy {
   readonly #everyEntries: number | undefined;
+  readonly #minEntries: number;
   readonly #logShare: number;
   /** The size of the entries that were applied since the last snapshot began. */
-  #bytes = 0;
+  #bytes: number;
   /** The indexes of the last snapshots, oldest first. */
   readonly #indexes: LogIndex[] = [];
 
   /**
    * @param id - selects the node's share, so that the members of a cluster do not all write a large snapshot at once
-   * @param everyEntries - a fixed number of entries between two snapshots; 0 for never
+   * @param appliedBytes - the size of the entries since the last snapshot that are not applied again
    */
-  constructor(id: NodeId, everyEntries: number | undefined) {
-    this.#everyEntries = everyEntries;
+  constructor(
+    id: NodeId,
+    options: Pick<RaftNodeOptions, "snapshotEveryEntries" | "snapshotMinEntries">,
+    appliedBytes = 0,
+  ) {
+    this.#bytes = appliedBytes;
+    this.#everyEntries = options.snapshotEveryEntries;
+    this.#minEntries = options.snapshotMinEntries;
     this.#logShare = logShare.min + (logShare.max - logShare.min) * fractionOf(id);
   }
 
@@ -43,7 +51,7 @@ export class SnapshotPolicy {
   /** @param entries - the number of entries since the last snapshot, whose size is `lastBytes` */
   isDue(entries: number, lastBytes: number): boolean {
     if (this.#everyEntries !== undefined) return this.#everyEntries > 0 && entries >= this.#everyEntries;
-    const isLong = entries >= logMin.entries || this.#bytes >= logMin.bytes;
+    const isLong = entries >= this.#minEntries || this.#bytes >= logBytesMin;
     return isLong && this.#bytes >= this.#logShare * lastBytes;
   }
 

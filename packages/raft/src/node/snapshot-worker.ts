@@ -20,12 +20,13 @@ export class SnapshotWorker<Result> {
     machine: StateMachine<Result>,
     applier: Applier<Result>,
     latest: SnapshotMeta | undefined,
+    appliedBytes: number,
   ) {
     this.#engine = engine;
     this.#machine = machine;
     this.#applier = applier;
     const { deps, options, signal } = engine;
-    this.#policy = new SnapshotPolicy(engine.raw.status().id, options.snapshotEveryEntries);
+    this.#policy = new SnapshotPolicy(engine.raw.status().id, options, appliedBytes);
     this.taker = new SnapshotTaker(deps.snapshots, latest, this.#policy, signal);
   }
 

@@ -1,11 +1,23 @@
+import { describeValue } from "../arguments.ts";
+import { assertInLog } from "../core/raw-node.ts";
 import type { Application } from "../core/ready.ts";
-import type { Entry, LogIndex } from "../entry.ts";
+import { type Entry, entrySize, type LogIndex } from "../entry.ts";
 import { RaftError } from "../errors.ts";
-import type { FSM, FsmSnapshot } from "../fsm.ts";
+import { type FSM, type FsmSnapshot, isOnDisk } from "../fsm.ts";
+import type { LogStore } from "../log-store.ts";
+import type { SnapshotMeta } from "../snapshot.ts";
 import type { SnapshotStore } from "../snapshot-store.ts";
+import { storedCommands } from "./stored-commands.ts";
 
 /** The results of applying a batch: one for each entry, and undefined for entries that are not commands. */
 export type Results<Result> = readonly (Result | undefined)[];
+
+/** The position of a state machine at the start of its node. */
+export interface Resumed {
+  readonly applied: LogIndex;
+  /** The size of the commands that it has applied since the last snapshot. */
+  readonly appliedBytes: number;
+}
 
 /** Calls the state machine, one method at a time, and wraps its errors. */
 export class StateMachine<Result> {
@@ -44,10 +56,36 @@ export class StateMachine<Result> {
     });
   }
 
-  /** Restores a snapshot. */
-  async restore(position: { readonly index: LogIndex; readonly term: number }): Promise<void> {
-    await this.#exclusively(async () => {
-      await this.#fsm.restore(this.#snapshots.open(position));
+  /** Restores the newest snapshot at the start, unless the state machine is on disk and at least as recent. */
+  async resume(log: LogStore, lastIndex: LogIndex, snapshot: SnapshotMeta | undefined): Promise<Resumed> {
+    return await this.#exclusively(async () => {
+      const applied = isOnDisk(this.#fsm) ? await this.#fsm.appliedIndex!() : 0;
+      if (!Number.isSafeInteger(applied) || applied < 0) {
+        const got = describeValue(applied, "number");
+        throw new RaftError(
+          "RAFT_FSM_FAILED",
+          `expected appliedIndex to return a log index or 0, got ${got}`,
+        );
+      }
+      const after = snapshot?.index ?? 0;
+      if (snapshot !== undefined && applied < after) {
+        await this.#fsm.restore(this.#snapshots.open(snapshot));
+        return { applied: after, appliedBytes: 0 };
+      }
+      if (applied === 0) return { applied, appliedBytes: 0 };
+      assertInLog(applied, Math.max(lastIndex, after));
+      let appliedBytes = 0;
+      const commands = (async function* () {
+        for await (const entries of storedCommands(log, after, applied)) {
+          for (const entry of entries) appliedBytes += entrySize(entry);
+          yield entries;
+        }
+      })();
+      await this.#fsm.recover?.({ snapshot: snapshot && this.#snapshots.open(snapshot), commands });
+      for await (const _ of commands) {
+        // The commands that no wrapper has read are only counted.
+      }
+      return { applied, appliedBytes };
     });
   }
 

@@ -36,6 +36,8 @@ export class FaultInjector {
       case "stop":
         this.#stop(this.#cluster.target(fault.node), fault.forMs);
         return true;
+      case "move":
+        return this.#move(this.#cluster.target(fault.node), fault.forMs);
       case "pause": {
         const { process } = this.#cluster.target(fault.node);
         process?.pause();
@@ -80,9 +82,10 @@ export class FaultInjector {
         this.#change(fault.steps);
         return true;
       case "snapshot":
-        this.#cluster.target(fault.node).call((node) => {
-          node.snapshot().catch(() => undefined);
-        });
+        this.#cluster.target(fault.node).snapshot();
+        return true;
+      case "promote":
+        this.#anyLeader().promote(this.#cluster.target(fault.node));
         return true;
       default:
         return fault satisfies never;
@@ -104,7 +107,12 @@ export class FaultInjector {
         host.boot();
       }
     }
-    this.#anyLeader().changeMembership(steps);
+    this.#anyLeader().changeMembership(steps.map((step) => this.#withAddress(step)));
+  }
+
+  #withAddress(step: ConfChangeStep): ConfChangeStep {
+    const { address } = this.#cluster.target(step.id);
+    return step.kind === "remove" || address === undefined ? step : { ...step, address };
   }
 
   /** Retries a membership change until it succeeds or the attempts run out. */
@@ -119,7 +127,7 @@ export class FaultInjector {
     if (leader.node === undefined) {
       again();
     } else {
-      leader.changeMembership([step], (ok) => (ok ? then() : again()));
+      leader.changeMembership([this.#withAddress(step)], (ok) => (ok ? then() : again()));
     }
   }
 
@@ -128,6 +136,20 @@ export class FaultInjector {
       this.#bootAfter(host, forMs);
       host.crash();
     }
+  }
+
+  /** Moves a host, but only if all members have stored the last move. Two members that both move cannot find each other. */
+  #move(host: SimHost, forMs: number): boolean {
+    const { members } = this.#cluster;
+    const isKnown = members.every(({ storedConf }) =>
+      members.every(({ id, address }) => storedConf?.addresses?.[id] === address),
+    );
+    if (!host.up || host.address === undefined || !isKnown) {
+      return false;
+    }
+    this.#crash(host, forMs);
+    host.move();
+    return true;
   }
 
   #stop(host: SimHost, forMs: number): void {

@@ -18,6 +18,8 @@ export type Fault =
   | { readonly kind: "crash"; readonly atMs: number; readonly forMs: number; readonly node: NodeId }
   /** A clean stop and restart. */
   | { readonly kind: "stop"; readonly atMs: number; readonly forMs: number; readonly node: NodeId }
+  /** A power failure, after which the node starts at another address. */
+  | { readonly kind: "move"; readonly atMs: number; readonly forMs: number; readonly node: NodeId }
   /** The process is suspended (SIGSTOP). */
   | { readonly kind: "pause"; readonly atMs: number; readonly forMs: number; readonly node: NodeId }
   /** The disk is lost and replaced by an empty one. */
@@ -65,6 +67,8 @@ export type Fault =
       readonly opening: readonly NodeId[];
     }
   | { readonly kind: "transfer"; readonly atMs: number; readonly node: NodeId }
+  /** The leader promotes a node, if that is a learner. */
+  | { readonly kind: "promote"; readonly atMs: number; readonly node: NodeId }
   | { readonly kind: "change"; readonly atMs: number; readonly steps: readonly ConfChangeStep[] }
   | { readonly kind: "snapshot"; readonly atMs: number; readonly node: NodeId };
 
@@ -84,6 +88,8 @@ export const faultKinds: readonly FaultKind[] = [
   "transfer",
   "change",
   "snapshot",
+  "promote",
+  "move",
 ];
 
 /**
@@ -119,6 +125,7 @@ function drawFault(random: SeededRandom, kind: FaultKind, atMs: number, nodes: r
   switch (kind) {
     case "crash":
     case "stop":
+    case "move":
       return { kind, atMs, forMs: duration(random, 3000), node };
     case "pause":
       return { kind, atMs, forMs: duration(random, 5000), node };
@@ -157,6 +164,7 @@ function drawFault(random: SeededRandom, kind: FaultKind, atMs: number, nodes: r
       return { kind, atMs, forMs: duration(random, 3000), nodes: some, opening: random.shuffle(some) };
     }
     case "transfer":
+    case "promote":
       return { kind, atMs, node: one };
     case "snapshot":
       return { kind, atMs, node };

@@ -18,6 +18,10 @@ export interface SimulationProfile {
    * eviction. A drawn profile does not set it.
    */
   readonly maxSessions?: number;
+  /** Whether messages reach a node only at its address, which the sender has to know. */
+  readonly addresses: boolean;
+  /** Whether the state machines are kept on disk, and queries are asynchronous. */
+  readonly onDisk: boolean;
   readonly weather: NetworkWeather;
   readonly diskLatencyMsMean: number;
   readonly options: Partial<RaftNodeOptions>;
@@ -45,9 +49,12 @@ export function drawProfile(random: SeededRandom, nodes: number): SimulationProf
   // Busy clients use up a run's steps in little virtual time, so faults are made more frequent to match.
   const pace = random.pick([0.3, 1, 1, 2]) / (1 + (10 * clients) / (thinkMsMean + 20));
   const faultGapMsMean: Partial<Record<FaultKind, number>> = {};
+  // Separate streams keep draws from changing the other values of a seed.
+  const features = random.stream("features");
   for (const kind of faultKinds) {
-    const gap = pace * 1000 * 20 ** random.next();
-    if (random.chance(RATES[kind] ?? 0.5)) {
+    const own = kind === "promote" || kind === "move" ? features : random;
+    const gap = pace * 1000 * 20 ** own.next();
+    if (own.chance(RATES[kind] ?? 0.5)) {
       faultGapMsMean[kind] = kind === "wipe" ? 4 * gap : gap;
     }
   }
@@ -61,9 +68,15 @@ export function drawProfile(random: SeededRandom, nodes: number): SimulationProf
   const voters = Math.min(nodes, random.pick([1, 2, 3, 3, 3, 4, 5, 5, 7]));
   // Without pre-vote or the quorum check, removed servers disrupt the cluster forever, so one of the two is always on.
   const preVote = random.chance(0.85);
-  // A separate stream keeps these draws from changing the other values of a seed.
   const queues = random.stream("queues");
+  // A member that has moved can contact only the members that it knows, so the membership must not change meanwhile.
+  if (faultGapMsMean.move !== undefined) {
+    for (const kind of ["change", "replace", "wipe"] as const) delete faultGapMsMean[kind];
+  }
+  const bySize = scenario !== "short logs" && features.chance(0.25);
   return {
+    addresses: features.chance(0.5) || faultGapMsMean.move !== undefined,
+    onDisk: features.chance(0.3),
     voters,
     learners: random.below(nodes - voters + 1),
     clients,
@@ -95,13 +108,14 @@ export function drawProfile(random: SeededRandom, nodes: number): SimulationProf
       snapshotEveryEntries: scenario === "short logs" ? 1 : random.pick([0, 1, 3, 5, 20, 100]),
       trailingEntries: scenario === "short logs" ? 0 : random.pick([0, 1, 5, 50]),
       hashEveryEntries: random.pick([0, 7]),
+      ...(bySize && { snapshotEveryEntries: undefined, snapshotMinEntries: features.pick([1, 5, 20]) }),
     },
     faultGapMsMean: scenario === "churn" ? { replace: random.between(1000, 3000) } : faultGapMsMean,
   };
 }
 
 /** The probability that a run includes a kind of fault, for kinds where it is not 0.5. */
-const RATES: Readonly<Partial<Record<FaultKind, number>>> = { wipe: 0.15, replace: 0.2 };
+const RATES: Readonly<Partial<Record<FaultKind, number>>> = { wipe: 0.15, replace: 0.2, move: 0.15 };
 
 /** The election timeout of all runs, to measure recovery by. */
 export const ELECTION_TIMEOUT_MS = 1000;

@@ -21,6 +21,8 @@ export interface SimClientDeps {
   readonly queryRate: number;
   /** Whether sessions are evicted. The client then often opens a new one. */
   readonly evicts: boolean;
+  /** Whether a query waits for the disk. */
+  readonly onDisk: boolean;
 }
 
 /** The operation that a client has in progress. */
@@ -142,13 +144,24 @@ export class SimClient {
   }
 
   async #ask(query: WorkloadQuery<FSM>, host: SimHost, attempt: number): Promise<void> {
-    const { loop, referee } = this.#deps;
+    const { loop, onDisk, referee } = this.#deps;
     const floor = referee.acknowledged;
     const calledAt = loop.now;
-    const { output, revision } = await host.node!.read(() => {
-      const { machine, revision } = host.state;
-      return { output: query.run(machine), revision };
+    const { output, revision, startedAt } = await host.node!.read(() => {
+      const startedAt = host.state.revision;
+      const look = (): { output: unknown; revision: number; startedAt: number } => {
+        const { machine, revision } = host.state;
+        return { output: query.run(machine), revision, startedAt };
+      };
+      return onDisk ? host.disk.read(look) : look();
     });
+    referee.later(() =>
+      hold(
+        revision === startedAt,
+        "reads are linearizable",
+        () => `the state machine went from ${startedAt} to ${revision} during a query`,
+      ),
+    );
     referee.wasRead(floor, revision);
     if (attempt === this.#attempt) {
       const { input } = query;

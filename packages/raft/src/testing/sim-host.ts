@@ -7,10 +7,13 @@ import { LogImage } from "../memory/log-image.ts";
 import { RaftNode, type RaftNodeConfig } from "../node/raft-node.ts";
 import type { SessionResult } from "../node/sessions.ts";
 import { ObservedFsm } from "./observed-fsm.ts";
+import type { SimulationProfile } from "./profile.ts";
 import type { Referee } from "./referee/referee.ts";
+import { SnapshotHistory } from "./referee/snapshot-history.ts";
 import { hold, Violation } from "./referee/violation.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 import { SimDisk } from "./sim-disk.ts";
+import { SimDiskMachine, type SimMachineFile } from "./sim-disk-machine.ts";
 import { SimLogStore } from "./sim-log-store.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import { type SimSnapshotFile, SimSnapshotStore } from "./sim-snapshot-store.ts";
@@ -23,8 +26,11 @@ export interface SimHostDeps {
   readonly network: SimNetwork;
   readonly referee: Referee;
   readonly random: SeededRandom;
-  /** Creates the workload's state machine, and the session wrapper around it that the node drives. */
-  readonly createFsm: () => { machine: FSM; fsm: FSM<SessionResult<unknown>> };
+  /** Creates the workload's state machine. */
+  readonly createMachine: () => FSM;
+  /** Wraps a state machine in the sessions that the node drives. */
+  readonly withSessions: (machine: FSM) => FSM<SessionResult<unknown>>;
+  readonly profile: Pick<SimulationProfile, "addresses" | "onDisk">;
   /** Returns the client request that a command executed, if it took effect. */
   readonly requestOf: (data: Uint8Array, result: unknown) => string | undefined;
   readonly config: Omit<RaftNodeConfig, "id">;
@@ -38,7 +44,10 @@ export class SimHost {
   #image = new LogImage();
   #stable: SimStableFile = { state: undefined };
   #snapshots: SimSnapshotFile[] = [];
+  #machineFile: SimMachineFile = { image: undefined };
+  #snapshotHistory: SnapshotHistory | undefined;
   #boots = 0;
+  #moves = 0;
   /** The disk generation, which increases with each wipe. */
   #life = 0;
   #process: SimProcess | undefined;
@@ -64,6 +73,19 @@ export class SimHost {
   /** Whether it was ever started. */
   get used(): boolean {
     return this.#boots > 0;
+  }
+
+  /** Where its node is reached, in a run with addresses. */
+  get address(): string | undefined {
+    return this.#deps.profile.addresses ? simAddress(this.id, this.#moves) : undefined;
+  }
+
+  /** The newest membership on its disk that is known there to be committed. */
+  get storedConf(): ConfState | undefined {
+    const { entries, hardState } = this.#image;
+    const entry = entries.findLast(({ type }) => type === "config");
+    if (entry === undefined) return this.#snapshots.at(-1)?.meta.conf;
+    return entry.index <= hardState!.commit ? decodeConfState(entry.data) : undefined;
   }
 
   get process(): SimProcess | undefined {
@@ -109,21 +131,24 @@ export class SimHost {
     if (this.up) {
       return;
     }
-    const { config, createFsm, loop, network, random, referee } = this.#deps;
+    const { config, createMachine, loop, network, profile, random, referee, withSessions } = this.#deps;
     this.#boots++;
     const process = new SimProcess(this.id, this.#boots, loop);
     this.#process = process;
     this.setClock(this.offsetMs, this.rate);
     this.disk.attach(process);
-    const { fsm, machine } = createFsm();
+    const machine = createMachine();
     this.#machine = machine;
-    this.#fsm = this.#observe(fsm);
+    const stored = profile.onDisk
+      ? new SimDiskMachine(machine, this.disk, this.#machineFile, random.stream(`machine/${process.name}`))
+      : machine;
+    this.#fsm = this.#observe(withSessions(stored));
     referee.booted(this.id, this.#life, this.#image);
     const { bootstrap, ...options } = config;
     const founded =
       this.#life === 0 && [...(bootstrap?.voters ?? []), ...(bootstrap?.learners ?? [])].includes(this.id);
     const node = new RaftNode<SessionResult<unknown>>(
-      { ...options, id: this.id, ...(founded ? { bootstrap } : {}) },
+      { ...options, id: this.id, address: this.address, ...(founded ? { bootstrap } : {}) },
       {
         fsm: this.#fsm,
         log: new SimLogStore(this.disk, this.#image, (batch) => referee.appending(this.id, batch)),
@@ -137,6 +162,7 @@ export class SimHost {
     this.#node = node;
     node.on("failed", ({ error }) => this.#failed(process, error));
     node.on("snapshotTaken", (meta) => referee.later(() => referee.snapshotSeen(meta)));
+    if (options.snapshotEveryEntries === undefined) this.#watchSnapshots(node);
     node.on("diverged", ({ index, ids }) =>
       referee.later(() => {
         throw new Violation("state machine safety", `the machines of ${ids} differ at ${index}`);
@@ -164,8 +190,14 @@ export class SimHost {
     this.#image = new LogImage();
     this.#stable = { state: undefined };
     this.#snapshots = [];
+    this.#machineFile = { image: undefined };
     this.#life++;
     this.wiped = true;
+  }
+
+  /** Gives it another address. The host must be down. */
+  move(): void {
+    this.#moves++;
   }
 
   setClock(offsetMs: number, rate: number): void {
@@ -200,8 +232,47 @@ export class SimHost {
     });
   }
 
+  /** Requests a snapshot as in {@link call}. */
+  snapshot(): void {
+    this.call((node) => {
+      this.#snapshotHistory?.requested();
+      node.snapshot().catch(() => undefined);
+    });
+  }
+
+  /** Requests a promotion as in {@link call}. If it succeeds, the learner must have stored what was committed before. */
+  promote(learner: SimHost): void {
+    const { referee } = this.#deps;
+    this.call((node) => {
+      const { committed } = node.status();
+      const image = learner.#image;
+      const { wiped } = learner;
+      const check = (): void =>
+        hold(
+          wiped || image !== learner.#image || image.lastIndex >= committed,
+          "liveness",
+          () => `${learner.id} was promoted with ${image.lastIndex} of ${committed} entries`,
+        );
+      node.promote(learner.id).then(
+        () => referee.later(check),
+        () => undefined,
+      );
+    });
+  }
+
+  #watchSnapshots(node: RaftNode<SessionResult<unknown>>): void {
+    const { referee } = this.#deps;
+    const history = new SnapshotHistory(referee.entries, referee.commits);
+    this.#snapshotHistory = history;
+    node.on("snapshotInstalled", () => referee.later(() => history.installed()));
+    node.on("snapshotTaken", (meta) => {
+      const before = node.status();
+      referee.later(() => history.taken(meta, before, node.status().base.index));
+    });
+  }
+
   #observe(fsm: FSM<SessionResult<unknown>>): ObservedFsm<SessionResult<unknown>> {
-    const { referee, requestOf } = this.#deps;
+    const { profile, referee, requestOf } = this.#deps;
     return new ObservedFsm(fsm, {
       applied: (entry, result, chain) => {
         const request = requestOf(entry.data, result);
@@ -215,6 +286,10 @@ export class SimHost {
         });
       },
       restored: (index, chain) => referee.later(() => referee.machines.restored(index, chain)),
+      chainAt: (index) => referee.machines.chainAt(index),
+      // A state machine on disk loses the results for repeated commands when it restarts.
+      comparable: (result) =>
+        profile.onDisk && isRepeat(result as SessionResult<unknown>) ? "repeat" : result,
       broken: (message) =>
         referee.later(() => {
           throw new Violation("a snapshot is its log", `${this.id}: ${message}`);
@@ -247,6 +322,15 @@ export class SimHost {
       }
     });
   }
+}
+
+/** Returns the address of a host that has moved a number of times. */
+export function simAddress(id: NodeId, moves = 0): string {
+  return `${id}:${moves}`;
+}
+
+function isRepeat(result: SessionResult<unknown>): boolean {
+  return result.kind === "unavailable" || (result.kind === "applied" && result.repeated);
 }
 
 const DISK_CODES: ReadonlySet<string> = new Set(["RAFT_STORAGE_FAILED", "RAFT_STORAGE_HUNG", "RAFT_STOPPED"]);

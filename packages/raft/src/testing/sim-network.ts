@@ -2,7 +2,7 @@ import type { NodeId } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { Message, SnapshotMessage } from "../message.ts";
 import type { Identity } from "../stable-store.ts";
-import type { Transport, TransportHandler } from "../transport.ts";
+import type { Peer, Transport, TransportHandler } from "../transport.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 import type { SimProcess, VirtualLoop } from "./virtual-loop.ts";
 
@@ -150,6 +150,7 @@ export class SimNetwork {
     this.#observer.sent(from, messages);
     const random = this.#random;
     const { lossRate, duplicateRate } = this.weather;
+    const address = sender.handler.addressOf?.(to);
     const lost = this.#isBlocked(from, to) || this.#underWay >= MAX_UNDER_WAY || random.chance(lossRate);
     if (lost) {
       if (random.chance(UNREACHABLE_RATE)) {
@@ -162,13 +163,19 @@ export class SimNetwork {
       this.#underWay++;
       this.#travel(from, to, () => {
         this.#underWay--;
-        this.#deliver(from, to, sender, messages);
+        this.#deliver(from, to, address, sender, messages);
       });
     }
   }
 
-  #deliver(from: NodeId, to: NodeId, sender: Endpoint, messages: readonly Message[]): void {
-    const receiver = this.#endpoints.get(to);
+  #deliver(
+    from: NodeId,
+    to: NodeId,
+    address: string | undefined,
+    sender: Endpoint,
+    messages: readonly Message[],
+  ): void {
+    const receiver = this.#endpointAt(to, address);
     if (receiver === undefined) {
       this.#notify(sender, to);
       return;
@@ -178,7 +185,7 @@ export class SimNetwork {
     }
     this.#observer.delivered(from, to, messages);
     try {
-      receiver.handler.receive(sender.handler.identity, messages);
+      receiver.handler.receive(this.#peerOf(sender), messages);
     } catch (error) {
       this.#refused(error, sender, to);
     }
@@ -215,20 +222,22 @@ export class SimNetwork {
       if (sender === undefined || this.#isBlocked(from, to) || random.chance(lossRate)) {
         return;
       }
-      const { identity } = sender.handler;
+      const address = sender.handler.addressOf?.(to);
       const answer = (settle: () => void): void => {
         this.#loop.schedule(this.#delayMs(), settle, process);
       };
       this.#travel(from, to, () => {
         const cutAt = random.chance(cutRate) ? random.below(read.length + 1) : read.length + 1;
-        this.#receiveSnapshot(to, identity, message, read, cutAt).then(
+        this.#receiveSnapshot(to, address, this.#peerOf(sender), message, read, cutAt).then(
           () => answer(resolve),
           (error) => answer(() => fail(error)),
         );
       });
       if (random.chance(duplicateRate)) {
         this.#travel(from, to, () => {
-          this.#receiveSnapshot(to, identity, message, read, read.length + 1).catch(() => undefined);
+          this.#receiveSnapshot(to, address, this.#peerOf(sender), message, read, read.length + 1).catch(
+            () => undefined,
+          );
         });
       }
     });
@@ -236,17 +245,31 @@ export class SimNetwork {
 
   async #receiveSnapshot(
     to: NodeId,
-    from: Identity,
+    address: string | undefined,
+    from: Peer,
     message: SnapshotMessage,
     chunks: readonly Uint8Array[],
     cutAt: number,
   ): Promise<void> {
-    const receiver = this.#endpoints.get(to);
+    const receiver = this.#endpointAt(to, address);
     if (receiver === undefined || this.#isBlocked(from.nodeId, to) || this.#isReplaced(from)) {
       throw new RaftError("RAFT_UNREACHABLE", `${to} cannot be reached`);
     }
     this.#observer.delivered(from.nodeId, to, [message]);
     await receiver.handler.receiveSnapshot(from, message, cut(chunks, cutAt));
+  }
+
+  /** Returns the endpoint of a node, if it runs at this address. In a run without addresses, all of them are undefined. */
+  #endpointAt(id: NodeId, address: string | undefined): Endpoint | undefined {
+    const endpoint = this.#endpoints.get(id);
+    return endpoint?.handler.address === address ? endpoint : undefined;
+  }
+
+  /** An address is stated when a connection opens, so a message that has outlived its process has none. */
+  #peerOf(sender: Endpoint): Peer {
+    const { address, identity } = sender.handler;
+    const isConnected = address !== undefined && this.#endpoints.get(identity.nodeId) === sender;
+    return isConnected ? { ...identity, address } : identity;
   }
 
   /** Schedules `arrive` in the receiver's process after a network delay, or holds it back if the link is clogged. */

@@ -48,8 +48,7 @@ export class SimSnapshotStore implements SnapshotStore {
       commit: async () => {
         const bytes = new Uint8Array(Buffer.concat(chunks ?? []));
         chunks = undefined;
-        const { index, term, conf, confIndex } = point;
-        const meta = { index, term, conf, confIndex, sizeBytes: bytes.byteLength, crc32: crc32(bytes) };
+        const meta = { ...point, sizeBytes: bytes.byteLength, crc32: crc32(bytes) };
         await this.#disk.write(name, {
           encode: () => {
             const base64 = Buffer.from(bytes).toString("base64");

@@ -14,7 +14,7 @@ import { hold, type InvariantName, Violation } from "./referee/violation.ts";
 import { SeededRandom } from "./seeded-random.ts";
 import { requestName, SimClient } from "./sim-client.ts";
 import { SimCluster } from "./sim-cluster.ts";
-import { SimHost } from "./sim-host.ts";
+import { SimHost, simAddress } from "./sim-host.ts";
 import { calmWeather, SimNetwork } from "./sim-network.ts";
 import { TraceHash } from "./trace-hash.ts";
 import { type SimProcess, VirtualLoop } from "./virtual-loop.ts";
@@ -131,7 +131,9 @@ class Simulation {
       drawFaults(random.stream("faults"), this.#profile.faultGapMsMean, ids, this.#steps * MAX_STEP_MS);
     const voters = ids.slice(0, this.#profile.voters);
     const learners = ids.slice(voters.length, voters.length + this.#profile.learners);
-    this.#referee = new Referee(bootstrapBatch(voters, learners), {
+    const founders = this.#profile.addresses ? [...voters, ...learners] : [];
+    const addresses = Object.fromEntries(founders.map((id) => [id, simAddress(id)]));
+    this.#referee = new Referee(bootstrapBatch(voters, learners, addresses), {
       ...raftNodeDefaults,
       ...this.#profile.options,
     });
@@ -155,12 +157,17 @@ class Simulation {
       referee: this.#referee,
       random,
       requestOf,
-      createFsm: () => {
-        const machine = this.#workload.createFsm();
+      profile: this.#profile,
+      createMachine: () => this.#workload.createFsm(),
+      withSessions: (machine: FSM) => {
         const fsm = withSessions<unknown>(machine, maxSessions === undefined ? {} : { maxSessions });
-        return { machine, fsm: options.wrapFsm?.(fsm) ?? fsm };
+        return options.wrapFsm?.(fsm) ?? fsm;
       },
-      config: { ...this.#profile.options, clusterId: "simulation", bootstrap: { voters, learners } },
+      config: {
+        ...this.#profile.options,
+        clusterId: "simulation",
+        bootstrap: { voters, learners, addresses },
+      },
     };
     const hosts = ids.map((id) => new SimHost(id, deps));
     this.#cluster = new SimCluster(hosts, this.#referee.commits);
@@ -182,6 +189,7 @@ class Simulation {
         thinkMsMean,
         queryRate,
         evicts,
+        onDisk: this.#profile.onDisk,
       });
     });
     for (const host of hosts.slice(0, voters.length + learners.length)) {

@@ -19,11 +19,15 @@ async function runWith(bug: PlantedBug, seed: number): Promise<SimulationResult>
   }
 }
 
+function runWithout({ options }: PlantedBug, seed: number): Promise<SimulationResult> {
+  return simulate({ seed, steps, profile: options?.profile ?? {} });
+}
+
 async function search(bug: PlantedBug): Promise<void> {
   for (let seed = 1; seed <= maxSeeds; seed++) {
     const { violation } = await runWith(bug, seed);
     // A seed that also fails without the bug proves nothing.
-    if (violation !== undefined && (await simulate({ seed, steps })).violation === undefined) {
+    if (violation !== undefined && (await runWithout(bug, seed)).violation === undefined) {
       found[bug.name] = { seed, by: violation.invariant };
       return;
     }
@@ -36,7 +40,7 @@ it("plants at least 18 bugs", () => {
 });
 
 describe("the simulator finds", () => {
-  const soundSeeds = new Set<number>();
+  const soundSeeds = new Set<string>();
 
   it.each(plantedBugs.map((bug) => [bug.name, bug] as const))(
     "%s",
@@ -48,8 +52,9 @@ describe("the simulator finds", () => {
       const { seed, by } = found[name] ?? expect.fail(`expected one of ${maxSeeds} seeds to find it`);
       expect((await runWith(bug, seed)).violation?.invariant).toBe(by);
       // A seed that also fails without the bug proves nothing. Many bugs share a seed, so each is checked once.
-      if (!soundSeeds.has(seed)) expect((await simulate({ seed, steps })).violation).toBeUndefined();
-      soundSeeds.add(seed);
+      const run = JSON.stringify([seed, bug.options?.profile]);
+      if (!soundSeeds.has(run)) expect((await runWithout(bug, seed)).violation).toBeUndefined();
+      soundSeeds.add(run);
     },
   );
 });

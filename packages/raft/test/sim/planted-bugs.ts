@@ -6,14 +6,21 @@ import { Leader } from "../../src/core/leader.ts";
 import { RaftLog } from "../../src/core/log.ts";
 import { Outbox } from "../../src/core/outbox.ts";
 import { Raft } from "../../src/core/raft.ts";
+import { RawNode } from "../../src/core/raw-node.ts";
 import { ReadQueue } from "../../src/core/read-queue.ts";
 import { Replicator } from "../../src/core/replicator.ts";
 import { TermRuns } from "../../src/core/term-runs.ts";
 import { Progress } from "../../src/core/tracker/progress.ts";
 import { Uncommitted } from "../../src/core/uncommitted.ts";
 import type { Entry, FSM, Identity, Message, SessionResult } from "../../src/index.ts";
+import { Engine } from "../../src/node/engine.ts";
+import { PeerAddresses } from "../../src/node/peer-addresses.ts";
+import { PendingReads } from "../../src/node/pending-reads.ts";
+import { RaftNode } from "../../src/node/raft-node.ts";
 import { RunningNode } from "../../src/node/running-node.ts";
+import { SnapshotPolicy } from "../../src/node/snapshot-policy.ts";
 import { StateMachine } from "../../src/node/state-machine.ts";
+import { ObservedFsm } from "../../src/testing/observed-fsm.ts";
 import { SimDisk } from "../../src/testing/sim-disk.ts";
 import { decodeBatch, SimLogStore } from "../../src/testing/sim-log-store.ts";
 import type { SimulationOptions } from "../../src/testing.ts";
@@ -582,6 +589,80 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "uncommitted bytes are never given back",
     plant: () => method(Uncommitted, "commitTo", () => () => {}),
+  },
+  {
+    name: "the address of a peer that connects is not learned",
+    plant: () => method(PeerAddresses, "learn", () => () => {}),
+  },
+  {
+    name: "a learner that has moved stays silent",
+    plant: () => method(PeerAddresses, "announcements", () => () => []),
+  },
+  {
+    name: "sessions are not recovered beside a state machine on disk",
+    plant: () => method(ObservedFsm, "recover", () => async () => {}),
+  },
+  {
+    name: "entries are applied during an asynchronous query",
+    plant: () => method(PendingReads, "running", () => () => false),
+  },
+  {
+    name: "a new leader uses its own clock alone",
+    plant: () =>
+      method(
+        Engine,
+        "timestampMs",
+        () =>
+          function wrapped(this: Engine) {
+            return this.deps.clock.now();
+          },
+      ),
+  },
+  {
+    name: "a snapshot forgets the time",
+    options: {
+      profile: {
+        options: { snapshotEveryEntries: 1, trailingEntries: 0 },
+        faultGapMsMean: { skew: 500, crash: 1000 },
+      },
+    },
+    plant: () =>
+      method(
+        RawNode,
+        "snapshotPoint",
+        (original) =>
+          function wrapped(this: RawNode, index) {
+            return { ...original.call(this, index), timestampMs: 0 };
+          },
+      ),
+  },
+  {
+    name: "snapshots ignore their size",
+    plant: () =>
+      method(
+        SnapshotPolicy,
+        "isDue",
+        (original) =>
+          function wrapped(this: SnapshotPolicy, entries) {
+            return original.call(this, entries, 0);
+          },
+      ),
+  },
+  {
+    name: "the log is compacted under a member that catches up",
+    plant: () => method(SnapshotPolicy, "keptAfter", () => (snapshotIndex) => snapshotIndex),
+  },
+  {
+    name: "a learner is promoted before it has caught up",
+    plant: () =>
+      method(
+        RaftNode,
+        "promote",
+        (original) =>
+          function wrapped(this: RaftNode, id) {
+            return this.status().conf.learners.includes(id) ? this.addVoter(id) : original.call(this, id);
+          },
+      ),
   },
 ];
 

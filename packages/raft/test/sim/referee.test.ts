@@ -515,6 +515,8 @@ describe("the referee", () => {
     const broken: string[] = [];
     const fsm = new ObservedFsm(new RegisterMachine(), {
       ...machine,
+      chainAt: () => "",
+      comparable: (result) => result,
       broken: (message) => broken.push(message),
     });
     const write = entry(2, 2, JSON.stringify({ key: "x", value: "1" }));

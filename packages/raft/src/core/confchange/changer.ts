@@ -1,6 +1,6 @@
 import { assertSteps } from "../../arguments.ts";
 import type { ConfChange, ConfChangeStep } from "../../conf-change.ts";
-import { type ConfState, isJoint, isMember, sameConf } from "../../conf-state.ts";
+import { type ConfState, isJoint, isMember, sameConf, withAddresses } from "../../conf-state.ts";
 import { type ChangeRefusalReason, RaftError } from "../../errors.ts";
 
 /**
@@ -44,12 +44,12 @@ export function applyChange(conf: ConfState, change: ConfChange): ConfState {
   if (voters.size === 0) {
     throw new RaftError("RAFT_CHANGE_REFUSED", "the change would leave no voter", { reason: "invalid" });
   }
-  const next: ConfState = {
-    voters: sorted(voters),
-    learners: sorted(learners),
-    votersOutgoing: [],
-    learnersNext: [],
-  };
+  const given = change.steps.flatMap(({ id, address }) => (address === undefined ? [] : [[id, address]]));
+  const addresses = { ...conf.addresses, ...Object.fromEntries(given) };
+  const next = withAddresses(
+    { voters: sorted(voters), learners: sorted(learners), votersOutgoing: [], learnersNext: [] },
+    addresses,
+  );
   if (sameConf(next, target)) {
     throw new RaftError("RAFT_CHANGE_REFUSED", "the change would change nothing", { reason: "unchanged" });
   }
@@ -58,17 +58,19 @@ export function applyChange(conf: ConfState, change: ConfChange): ConfState {
   }
   // A demoted voter keeps its vote in the outgoing half, and becomes a learner at the end of the joint membership.
   const learnersNext = outgoing.filter((id) => learners.delete(id));
-  return { ...next, learners: sorted(learners), votersOutgoing: outgoing, learnersNext };
+  return withAddresses(
+    { ...next, learners: sorted(learners), votersOutgoing: outgoing, learnersNext },
+    addresses,
+  );
 }
 
 /** The membership after a joint one; any other membership is returned unchanged. Pure. */
 export function leaveJoint(conf: ConfState): ConfState {
-  return {
-    voters: conf.voters,
-    learners: sorted([...conf.learners, ...conf.learnersNext]),
-    votersOutgoing: [],
-    learnersNext: [],
-  };
+  const learners = sorted([...conf.learners, ...conf.learnersNext]);
+  return withAddresses(
+    { voters: conf.voters, learners, votersOutgoing: [], learnersNext: [] },
+    conf.addresses,
+  );
 }
 
 /** Returns why a leader with this membership refused a change. It refuses a valid change only if that is unsafe. */

@@ -11,14 +11,22 @@ export class MachineHistory {
   /** The index at which each request took effect. */
   readonly #requests = new Map<string, LogIndex>();
   readonly #results = new Map<string, unknown>();
+  /** The timestamp of the last command. */
+  #timestampMs = 0;
 
   /**
    * @param request - the client request that this command executed, if any
    * @throws {Violation} when another machine has a different history, or the request already took effect
    */
-  applied({ index }: Entry, chain: string, request: string | undefined, result?: unknown): void {
+  applied({ index, timestampMs }: Entry, chain: string, request: string | undefined, result?: unknown): void {
     if (this.#chains[index] === undefined) {
       this.#chains[index] = chain;
+      hold(
+        timestampMs >= this.#timestampMs,
+        "time never goes back",
+        () => `command ${index} has the time ${timestampMs}, after one with ${this.#timestampMs}`,
+      );
+      this.#timestampMs = timestampMs;
       if (request !== undefined) {
         const before = this.#requests.get(request);
         hold(
@@ -46,6 +54,11 @@ export class MachineHistory {
       "a snapshot is its log",
       () => `a snapshot differs from the history up to ${index}`,
     );
+  }
+
+  /** Returns the history hash at a command's index. */
+  chainAt(index: LogIndex): string {
+    return this.#chains[index] ?? "";
   }
 
   /** Returns what the state machine returned when a request took effect. */

@@ -17,6 +17,7 @@ export type InvariantName =
   | "one change of membership at a time"
   | "a snapshot is its log"
   | "sent is durable"
+  | "time never goes back"
   | "bounds"
   | "no internal failure"
   | "liveness";

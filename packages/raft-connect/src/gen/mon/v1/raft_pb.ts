@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/raft.proto.
  */
 export const file_mon_v1_raft: GenFile = /*@__PURE__*/
-  fileDesc("ChFtb24vdjEvcmFmdC5wcm90bxIGbW9uLnYxIkQKCFJhZnRQZWVyEg8KB25vZGVfaWQYASABKAkSEgoKY2x1c3Rlcl9pZBgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBiJ7Cg9FeGNoYW5nZVJlcXVlc3QSIAoGc2VuZGVyGAEgASgLMhAubW9uLnYxLlJhZnRQZWVyEioKB29wZW5pbmcYAiABKAsyFy5tb24udjEuRXhjaGFuZ2VPcGVuaW5nSAASDwoFYmF0Y2gYAyABKAxIAEIJCgdjb250ZW50IjsKD0V4Y2hhbmdlT3BlbmluZxIYChByZWNlaXZlcl9ub2RlX2lkGAEgASgJEg4KBmZvcm1hdBgCIAEoDSI2ChBFeGNoYW5nZVJlc3BvbnNlEiIKCHJlY2VpdmVyGAEgASgLMhAubW9uLnYxLlJhZnRQZWVyIpYBChZJbnN0YWxsU25hcHNob3RSZXF1ZXN0EigKBmhlYWRlchgBIAEoCzIWLm1vbi52MS5TbmFwc2hvdEhlYWRlckgAEiYKBWNodW5rGAIgASgLMhUubW9uLnYxLlNuYXBzaG90Q2h1bmtIABIiCgNlbmQYAyABKAsyEy5tb24udjEuU25hcHNob3RFbmRIAEIGCgRwYXJ0Im0KDlNuYXBzaG90SGVhZGVyEiAKBnNlbmRlchgBIAEoCzIQLm1vbi52MS5SYWZ0UGVlchIYChByZWNlaXZlcl9ub2RlX2lkGAIgASgJEg4KBmZvcm1hdBgDIAEoDRIPCgdtZXNzYWdlGAQgASgMIjwKDVNuYXBzaG90Q2h1bmsSDgoGb2Zmc2V0GAEgASgGEgwKBGRhdGEYAiABKAwSDQoFY3JjMzIYAyABKAciIQoLU25hcHNob3RFbmQSEgoKc2l6ZV9ieXRlcxgBIAEoBiIZChdJbnN0YWxsU25hcHNob3RSZXNwb25zZTKmAQoLUmFmdFNlcnZpY2USQQoIRXhjaGFuZ2USFy5tb24udjEuRXhjaGFuZ2VSZXF1ZXN0GhgubW9uLnYxLkV4Y2hhbmdlUmVzcG9uc2UoATABElQKD0luc3RhbGxTbmFwc2hvdBIeLm1vbi52MS5JbnN0YWxsU25hcHNob3RSZXF1ZXN0Gh8ubW9uLnYxLkluc3RhbGxTbmFwc2hvdFJlc3BvbnNlKAFiBnByb3RvMw");
+  fileDesc("ChFtb24vdjEvcmFmdC5wcm90bxIGbW9uLnYxIkQKCFJhZnRQZWVyEg8KB25vZGVfaWQYASABKAkSEgoKY2x1c3Rlcl9pZBgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBiJ7Cg9FeGNoYW5nZVJlcXVlc3QSIAoGc2VuZGVyGAEgASgLMhAubW9uLnYxLlJhZnRQZWVyEioKB29wZW5pbmcYAiABKAsyFy5tb24udjEuRXhjaGFuZ2VPcGVuaW5nSAASDwoFYmF0Y2gYAyABKAxIAEIJCgdjb250ZW50IlMKD0V4Y2hhbmdlT3BlbmluZxIYChByZWNlaXZlcl9ub2RlX2lkGAEgASgJEg4KBmZvcm1hdBgCIAEoDRIWCg5zZW5kZXJfYWRkcmVzcxgDIAEoCSI2ChBFeGNoYW5nZVJlc3BvbnNlEiIKCHJlY2VpdmVyGAEgASgLMhAubW9uLnYxLlJhZnRQZWVyIpYBChZJbnN0YWxsU25hcHNob3RSZXF1ZXN0EigKBmhlYWRlchgBIAEoCzIWLm1vbi52MS5TbmFwc2hvdEhlYWRlckgAEiYKBWNodW5rGAIgASgLMhUubW9uLnYxLlNuYXBzaG90Q2h1bmtIABIiCgNlbmQYAyABKAsyEy5tb24udjEuU25hcHNob3RFbmRIAEIGCgRwYXJ0IocCCg5TbmFwc2hvdEhlYWRlchIgCgZzZW5kZXIYASABKAsyEC5tb24udjEuUmFmdFBlZXISGAoQcmVjZWl2ZXJfbm9kZV9pZBgCIAEoCRIOCgZmb3JtYXQYAyABKA0SDwoHbWVzc2FnZRgEIAEoDBIWCg5zZW5kZXJfYWRkcmVzcxgFIAEoCRI4CglhZGRyZXNzZXMYBiADKAsyJS5tb24udjEuU25hcHNob3RIZWFkZXIuQWRkcmVzc2VzRW50cnkSFAoMdGltZXN0YW1wX21zGAcgASgBGjAKDkFkZHJlc3Nlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiPAoNU25hcHNob3RDaHVuaxIOCgZvZmZzZXQYASABKAYSDAoEZGF0YRgCIAEoDBINCgVjcmMzMhgDIAEoByIhCgtTbmFwc2hvdEVuZBISCgpzaXplX2J5dGVzGAEgASgGIhkKF0luc3RhbGxTbmFwc2hvdFJlc3BvbnNlMqYBCgtSYWZ0U2VydmljZRJBCghFeGNoYW5nZRIXLm1vbi52MS5FeGNoYW5nZVJlcXVlc3QaGC5tb24udjEuRXhjaGFuZ2VSZXNwb25zZSgBMAESVAoPSW5zdGFsbFNuYXBzaG90Eh4ubW9uLnYxLkluc3RhbGxTbmFwc2hvdFJlcXVlc3QaHy5tb24udjEuSW5zdGFsbFNuYXBzaG90UmVzcG9uc2UoAWIGcHJvdG8z");
 
 /**
  * The identity of a node.
@@ -110,6 +110,13 @@ export type ExchangeOpening = Message<"mon.v1.ExchangeOpening"> & {
    * @generated from field: uint32 format = 2;
    */
   format: number;
+
+  /**
+   * Where the sender is reached; empty if it does not know.
+   *
+   * @generated from field: string sender_address = 3;
+   */
+  senderAddress: string;
 };
 
 /**
@@ -218,6 +225,27 @@ export type SnapshotHeader = Message<"mon.v1.SnapshotHeader"> & {
    * @generated from field: bytes message = 4;
    */
   message: Uint8Array;
+
+  /**
+   * Where the sender is reached; empty if it does not know.
+   *
+   * @generated from field: string sender_address = 5;
+   */
+  senderAddress: string;
+
+  /**
+   * The addresses in the snapshot's membership, by node id.
+   *
+   * @generated from field: map<string, string> addresses = 6;
+   */
+  addresses: { [key: string]: string };
+
+  /**
+   * No command in the snapshot has a later timestamp, in milliseconds since the Unix epoch; 0 if unknown.
+   *
+   * @generated from field: double timestamp_ms = 7;
+   */
+  timestampMs: number;
 };
 
 /**
@@ -299,7 +327,8 @@ export const InstallSnapshotResponseSchema: GenMessage<InstallSnapshotResponse> 
   messageDesc(file_mon_v1_raft, 8);
 
 /**
- * The transport between the members of a Raft cluster. Messages may be lost, duplicated, delayed and reordered.
+ * The transport between the members of a Raft cluster. Messages may be lost, duplicated, delayed and reordered. If several
+ * nodes share a server, the header `mon-raft-receiver` selects one: its cluster id and node id, percent-encoded and joined by a slash.
  *
  * @generated from service mon.v1.RaftService
  */
