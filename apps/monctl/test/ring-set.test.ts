@@ -32,6 +32,18 @@ it("ring set shows what moves, and changes copies, weights and zones at once", a
   expect([(await set("--weight", "b9=100")).code, asked()]).toEqual([3, 1]);
 });
 
+it("ring set changes the number of virtual nodes, which evens out the shares", async () => {
+  await using broker = await startBroker({
+    admin: { getRing: () => ({ ring }), listMembers: () => ({}), setRing: () => ({ isPending: true }) },
+  });
+  const set = (count: string) =>
+    runToEnd(["ring", "set", "--virtual-nodes", count, "--json", "--broker", broker.url]);
+  const { moved } = JSON.parse((await set("600")).stdout);
+  expect(moved).toBeGreaterThan(0.1);
+  expect(broker.requests.at(-1)).toMatchObject({ method: "SetRing", message: { vnodes: 600 } });
+  for (const wrong of ["0", "641", "1e2"]) expect((await set(wrong)).code).toBe(2);
+});
+
 it("cluster replace has a dead broker give its share up, and says how to go on", async () => {
   let state: MemberState = MemberState.DOWN;
   await using broker = await startBroker({

@@ -20,6 +20,7 @@ import { checkSpace } from "./ring-space.ts";
 
 interface SetOptions {
   copies?: string;
+  virtualNodes?: string;
   weight?: string[];
   zone?: string[];
   shardBy?: string;
@@ -32,6 +33,7 @@ interface SetOptions {
 /** The requested changes to the ring. */
 interface Settings {
   readonly copies: number | undefined;
+  readonly vnodes: number | undefined;
   readonly shardByHost: boolean | undefined;
   readonly zoneQuorum: boolean | undefined;
   readonly members: readonly { readonly nodeId: string; readonly weight?: number; readonly zone?: string }[];
@@ -41,12 +43,16 @@ interface Settings {
 export function addRingSet(ring: Command, choose: Choose): void {
   ring
     .command("set")
-    .summary("change the number of copies, the shard key, the zone quorum, and weights and zones of brokers")
+    .summary("change the copies, virtual nodes, shard key and zone quorum, and weights and zones of brokers")
     .description(
       "Changes how many copies there are of each report, and weights and zones of brokers, all at once. Shows what moves, and asks " +
         "on a terminal before it does. If each broker has its own store, data is then handed over; monctl ring shows the progress.",
     )
     .option("--copies <number>", "copies of each report, from 1 to 5")
+    .option(
+      "--virtual-nodes <number>",
+      "points on the ring for each broker, from 1 to 640; more make the shares more even",
+    )
     .option(
       "--weight <broker=percent>",
       "a broker's relative share; the default is 100, which tables show as 1; repeatable",
@@ -129,6 +135,7 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
   const { isPending } = await admin.setRing(
     {
       ...(settings.copies !== undefined && { copies: settings.copies }),
+      ...(settings.vnodes !== undefined && { vnodes: settings.vnodes }),
       ...(settings.shardByHost !== undefined && { shardByHost: settings.shardByHost }),
       ...(settings.zoneQuorum !== undefined && { zoneQuorum: settings.zoneQuorum }),
       members: [...settings.members],
@@ -168,11 +175,12 @@ function zoneProblem(
 }
 
 /** Parses the options of `ring set`. @throws {MonctlError} MONCTL_USAGE for an invalid value */
-function settingsFrom({ copies, shardBy, zoneQuorum, weight = [], zone = [] }: SetOptions): Settings {
-  if ((copies ?? shardBy ?? zoneQuorum) === undefined && weight.length + zone.length === 0)
+function settingsFrom(options: SetOptions): Settings {
+  const { copies, virtualNodes, shardBy, zoneQuorum, weight = [], zone = [] } = options;
+  if ((copies ?? virtualNodes ?? shardBy ?? zoneQuorum) === undefined && weight.length + zone.length === 0)
     throw new MonctlError(
       "MONCTL_USAGE",
-      "missing what to change: --copies, --weight, --zone, --zone-quorum or --shard-by",
+      "missing what to change: --copies, --virtual-nodes, --weight, --zone, --zone-quorum or --shard-by",
     );
   if (shardBy !== undefined && shardBy !== "host" && shardBy !== "time")
     throw new MonctlError("MONCTL_USAGE", `expected --shard-by host or time, got "${shardBy}"`);
@@ -180,6 +188,8 @@ function settingsFrom({ copies, shardBy, zoneQuorum, weight = [], zone = [] }: S
     throw new MonctlError("MONCTL_USAGE", `expected --zone-quorum on or off, got "${zoneQuorum}"`);
   if (copies !== undefined && !/^[1-5]$/.test(copies))
     throw new MonctlError("MONCTL_USAGE", `expected --copies from 1 to 5, got "${copies}"`);
+  if (virtualNodes !== undefined && !(/^[1-9]\d*$/.test(virtualNodes) && Number(virtualNodes) <= 640))
+    throw new MonctlError("MONCTL_USAGE", `expected --virtual-nodes from 1 to 640, got "${virtualNodes}"`);
   const members = new Map<string, { nodeId: string; weight?: number; zone?: string }>();
   const memberOf = (nodeId: string) => members.get(nodeId) ?? { nodeId };
   for (const text of weight) {
@@ -195,6 +205,7 @@ function settingsFrom({ copies, shardBy, zoneQuorum, weight = [], zone = [] }: S
   }
   return {
     copies: copies === undefined ? undefined : Number(copies),
+    vnodes: virtualNodes === undefined ? undefined : Number(virtualNodes),
     shardByHost: shardBy && shardBy === "host",
     zoneQuorum: zoneQuorum && zoneQuorum === "on",
     members: [...members.values()],
@@ -210,7 +221,12 @@ function pairOf(option: string, text: string): [string, string] {
 /** Returns the ring with the changes applied. @throws {MonctlError} MONCTL_NOT_FOUND for a broker that is not in the ring */
 function ringWith(
   before: ClusterRing,
-  { copies, members, shardByHost = before.parameters.shardByHost ?? false }: Settings,
+  {
+    copies,
+    vnodes = before.parameters.vnodes,
+    members,
+    shardByHost = before.parameters.shardByHost ?? false,
+  }: Settings,
   isStoreShared: boolean,
 ): ClusterRing {
   const changed = new Map(before.members.map((member) => [member.id, member]));
@@ -227,6 +243,6 @@ function ringWith(
   return {
     ...before,
     members: [...changed.values()],
-    parameters: { ...before.parameters, replicationFactor, shardByHost },
+    parameters: { ...before.parameters, vnodes, replicationFactor, shardByHost },
   };
 }

@@ -91,17 +91,30 @@ describe.concurrent("members that share a store", { timeout }, () => {
       args: [
         "cluster.copies=3",
         "cluster.shardBucketMs=1ms",
+        "cluster.virtualNodes=300",
+        "cluster.hash=murmur3",
         "store.kind=redis",
         "store.redis.url=redis://h",
       ],
     });
     const b = await cluster.start("b", { args: ["cluster.copies=1"] });
     await vi.waitFor(() => expect(idsOnRing(cluster, "b")).toEqual(["a", "b"]), waiting);
-    expect(b.state.ring.parameters).toMatchObject({ replicationFactor: 3, shardBucketMs: 1 });
+    expect(b.state.ring.parameters).toMatchObject({
+      replicationFactor: 3,
+      shardBucketMs: 1,
+      vnodes: 300,
+      hash: "murmur3",
+    });
     expect(b.routing.reportRing).toMatchObject({
       ring: { members: [{ nodeId: "a" }, { nodeId: "b" }], parameters: { shardBucketMs: 1n } },
       agentAddresses: ["127.0.0.1:7400", "127.0.0.1:7400"],
     });
+  });
+
+  it("refuse a broker whose id has the same hash as a member's", async () => {
+    await using cluster = await TestCluster.create("shared");
+    await cluster.start("plumless");
+    await expect(cluster.start("buckeroo")).rejects.toThrow("plumless and buckeroo have the same hash");
   });
 
   it("judge each other by heartbeats that go both ways", async () => {

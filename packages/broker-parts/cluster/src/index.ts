@@ -41,7 +41,7 @@ export { pairsAmong, type Sighting, Sightings } from "./ha/sightings.ts";
 export { type Claim, electionLimits } from "./ha/terms.ts";
 export { nextMembershipChange } from "./next-membership-change.ts";
 export { nextAssumedUpgrade, outdatedMembers } from "./outdated-members.ts";
-export { previewRing, type RingPreview, ringOf } from "./ring-preview.ts";
+export { assertOwnShare, previewRing, type RingPreview, ringOf } from "./ring-preview.ts";
 export { type ConfiguredRing, type IdleSetting, idleSettings } from "./ring-settings.ts";
 export { applyCommand, assertAgreed, assertAgreedVersion } from "./state/apply-command.ts";
 export { ClusterFsm, type ClusterOutcome } from "./state/cluster-fsm.ts";

@@ -1,5 +1,6 @@
-import { createRing, type HashRing, plan } from "@mon/hashring";
-import type { RingState } from "./state/cluster-state.ts";
+import { createRing, type HashRing, plan, RingError } from "@mon/hashring";
+import type { ClusterState, RingState } from "./state/cluster-state.ts";
+import { ClusterRefusal } from "./state/refusal.ts";
 
 /** What a change of the ring would do. */
 export interface RingPreview {
@@ -27,6 +28,25 @@ export function ringOf({ members, parameters }: RingState): HashRing {
     // The members are agreed already, and every broker must be able to build their ring.
     allowCollidingIds: true,
   });
+}
+
+/**
+ * Checks a broker that is about to join. This is no part of the command, because stored logs may have such a join.
+ *
+ * @throws {ClusterRefusal} if its id has the same hash as that of a member, so that one of them would get no share
+ */
+export function assertOwnShare({ members, parameters }: ClusterState, nodeId: string): void {
+  if ((members.get(nodeId)?.state ?? "left") !== "left") return;
+  for (const { nodeId: id, state } of members.values()) {
+    if (state === "left") continue;
+    try {
+      createRing({ members: [{ id }, { id: nodeId }], parameters });
+    } catch (error) {
+      if (!(error instanceof RingError)) throw error;
+      const reason = `the ids ${id} and ${nodeId} have the same hash, so one would get no share: start this broker with another --node-id`;
+      throw new ClusterRefusal("CLUSTER_MALFORMED", reason);
+    }
+  }
 }
 
 /** Compares two rings. O(points × copies). @throws {RingError} RING_INCOMPARABLE when their hashes or buckets differ */

@@ -8,6 +8,8 @@ export interface ConfiguredRing {
   readonly weightPercent?: number | undefined;
   /** `cluster.shardBucketMs`. */
   readonly shardBucketMs?: number | undefined;
+  /** `cluster.virtualNodes`. */
+  readonly virtualNodes?: number | undefined;
   /** `cluster.zone`. */
   readonly zone?: string | undefined;
 }
@@ -29,7 +31,7 @@ export interface IdleSetting {
 export function idleSettings(state: ClusterState, nodeId: string, configured: ConfiguredRing): IdleSetting[] {
   const own = state.ring.members.find(({ id }) => id === nodeId);
   if (own === undefined) return [];
-  const { copies, weightPercent, zone } = configured;
+  const { copies, virtualNodes, weightPercent, zone } = configured;
   const agreedPercent = Math.round(own.weight * 100);
   const settings = [
     {
@@ -37,6 +39,12 @@ export function idleSettings(state: ClusterState, nodeId: string, configured: Co
       wanted: copies,
       agreed: state.parameters.replicationFactor,
       option: "--copies ",
+    },
+    {
+      key: "cluster.virtualNodes",
+      wanted: virtualNodes,
+      agreed: state.parameters.vnodes,
+      option: "--virtual-nodes ",
     },
     {
       key: "cluster.weightPercent",

@@ -26,6 +26,8 @@ describe("the broker's configuration", () => {
         weightPercent: 100,
         copies: 2,
         shardBucketMs: 3_600_000,
+        virtualNodes: 150,
+        hash: "crc32-fmix32",
         copyBytesPerSecondMax: 16 * 2 ** 20,
         replaceAfterMs: 600_000,
         votersMax: 5,

@@ -102,7 +102,7 @@ export class Membership {
   /** Forms the cluster, unless that was done before the last restart. */
   async form(): Promise<void> {
     const { config, configuredRing, identity, scope, facts, log, propose, logger } = this.#deps;
-    const { copies: replicationFactor, shardBucketMs } = config.cluster;
+    const { copies: replicationFactor, shardBucketMs, virtualNodes: vnodes, hash } = config.cluster;
     const { clusterId } = identity.identity;
     const shardByHost = configuredRing.shardBucketMs === undefined;
     const zoneQuorum = scope === "local";
@@ -115,6 +115,8 @@ export class Membership {
         member: facts,
         parameters: {
           ...ringDefaults,
+          vnodes,
+          hash,
           replicationFactor,
           shardBucketMs,
           ...(shardByHost && { shardByHost }),

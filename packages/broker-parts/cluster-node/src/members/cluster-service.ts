@@ -141,11 +141,12 @@ export function createClusterService(cluster: ClusterMember | undefined): Cluste
       return { state: memberStates[reportedState(member(), member().state, nodeId)] };
     },
 
-    async setRing({ copies, members, shardByHost, zoneQuorum }) {
+    async setRing({ copies, vnodes, members, shardByHost, zoneQuorum }) {
       const settings = members.map(({ nodeId, weight, zone }) => ({ nodeId, weight, zone }));
       const command = {
         kind: "setRing",
         copies,
+        vnodes,
         members: settings,
         shardByHost,
         zoneQuorum,

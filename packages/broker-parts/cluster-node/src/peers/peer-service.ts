@@ -1,6 +1,6 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { InvalidInputError } from "@mon/base/internal";
-import { assertNotRemoved, ClusterRefusal, type ClusterState } from "@mon/cluster";
+import { assertNotRemoved, assertOwnShare, ClusterRefusal, type ClusterState } from "@mon/cluster";
 import type { PeerService } from "@mon/proto/internal";
 import type { PeerCredentials } from "../access/peer-credentials.ts";
 import type { ClusterIdentity } from "../joining/identity-file.ts";
@@ -56,6 +56,7 @@ export function createPeerService({
       const { $typeName: _, $unknown: __, ...facts } = member;
       try {
         await gate.assertMayJoin(context, request, () => node.consensus.read());
+        assertOwnShare(node.state, facts.nodeId);
         const wanted = clusterId || known.clusterId;
         const join = (): Promise<ClusterState> =>
           admit(node, { kind: "join", clusterId: wanted, member: facts, atMs: Date.now() });

@@ -131,7 +131,7 @@ function raiseCommandVersion(
 
 function setRing(
   state: ClusterState,
-  { copies, members, shardByHost, zoneQuorum, atMs }: CommandOf<"setRing">,
+  { copies, vnodes, members, shardByHost, zoneQuorum, atMs }: CommandOf<"setRing">,
 ): ClusterState {
   if (shardByHost && state.scope === "shared" && agreedCommandVersion(state) < safeDefaultsSince)
     throw new ClusterRefusal(
@@ -153,6 +153,7 @@ function setRing(
       kind: "set",
       copies,
       members,
+      ...(vnodes !== undefined && { vnodes }),
       ...(shardByHost !== undefined && { shardByHost }),
       ...(zoneQuorum !== undefined && { zoneQuorum }),
     },

@@ -44,6 +44,8 @@ export type RingWish =
 export interface RingSettings {
   /** The replication factor. It is unchanged if absent. */
   readonly copies?: number | undefined;
+  /** The points of a member of weight 1. They are unchanged if absent. */
+  readonly vnodes?: number | undefined;
   /** Whether hosts stay with their owners. It is unchanged if absent. */
   readonly shardByHost?: boolean | undefined;
   /** Whether an acknowledgement needs copies in two zones. It is unchanged if absent. */

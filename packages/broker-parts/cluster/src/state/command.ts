@@ -71,7 +71,7 @@ interface OfEpoch {
  * - `expel` is the `remove` of an operator: it keeps the broker out, until `readmit`.
  * - `raiseCommandVersion` has the cluster agree that all members know the commands of a version.
  * - `evict` takes the share of a member that is down, so that the others copy its data again; it may join again by itself, and
- *   with an empty disk. `setRing` changes the copies, the shard key, and weights and zones of members, in one hand-over.
+ *   with an empty disk. `setRing` changes the copies, the points, the shard key, and weights and zones of members, in one hand-over.
  * - `delete` deletes samples on all members; `deleted` reports that a member has applied the deletes up to an epoch.
  * - `confirmed` reports that repair has given a member all acknowledged samples that it owns; see `RingState.unconfirmed`.
  * - `createPeerSecret` gives a cluster without certificates its secret; `savedPeerSecret` reports that a member has it on disk.
@@ -230,6 +230,14 @@ const version15 = z.discriminatedUnion("kind", [
   command("savedPeerSecret", { nodeId }),
 ]);
 
+/** Version 15 also adds the number of points. With the greatest weight, more than 640 would exceed the ring's limit for one member. */
+const setPoints = command("setRing", {
+  ...ringSettings,
+  vnodes: z.number().int().min(1).max(640),
+  shardByHost: z.boolean().optional(),
+  zoneQuorum: z.boolean().optional(),
+});
+
 /** The commands that each version introduced. */
 const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [1, version1],
@@ -239,7 +247,7 @@ const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [12, version12],
   [13, version13],
   [14, version14],
-  [safeDefaultsSince, version15],
+  [safeDefaultsSince, z.discriminatedUnion("kind", [...version15.options, setPoints])],
 ]);
 
 const versionsOfKinds = new Map<string, number>([
@@ -251,6 +259,7 @@ const versionsOfKinds = new Map<string, number>([
 
 /** Returns the version that introduced a command. */
 export function versionOf(command: ClusterCommand): number {
+  if (command.kind === "setRing" && command.vnodes !== undefined) return safeDefaultsSince;
   if (command.kind === "addToken" && command.userHeader !== undefined) return 14;
   if (command.kind === "addToken" && command.isOperator) return 11;
   if ("zoneQuorum" in command && command.zoneQuorum !== undefined) return 13;

@@ -82,8 +82,12 @@ function parametersAfter({ parameters }: ClusterState, wanted: RingWish): RingPa
   if (wanted.kind === "parameters") return wanted.parameters;
   if (wanted.kind !== "set") return parameters;
   const { shardByHost: before, ...rest } = parameters;
-  const { copies: replicationFactor = rest.replicationFactor, shardByHost = before } = wanted;
-  return { ...rest, replicationFactor, ...(shardByHost && { shardByHost }) };
+  const {
+    copies: replicationFactor = rest.replicationFactor,
+    vnodes = rest.vnodes,
+    shardByHost = before,
+  } = wanted;
+  return { ...rest, vnodes, replicationFactor, ...(shardByHost && { shardByHost }) };
 }
 
 function zoneQuorumAfter({ zoneQuorum }: ClusterState, wanted: RingWish): true | undefined {

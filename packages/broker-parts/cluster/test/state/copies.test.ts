@@ -8,7 +8,7 @@ import {
   emptyClusterState,
   encodeState,
 } from "../../src/state/cluster-state.ts";
-import { type ClusterCommand, encodeCommand } from "../../src/state/command.ts";
+import { type ClusterCommand, decodeCommand, encodeCommand } from "../../src/state/command.ts";
 import { ClusterRefusal } from "../../src/state/refusal.ts";
 import { announcedVersion } from "../../src/state/version.ts";
 
@@ -281,6 +281,26 @@ describe("a member that has left", () => {
     cluster.do({ kind: "join", clusterId: "c1", member: facts("c", { version, incarnation: "c2" }) });
     expect([member().state, member().isEvicted]).toEqual(["joining", undefined]);
   });
+});
+
+it("changes the number of points by a hand-over, once all members are upgraded", () => {
+  const cluster = new Cluster("abc");
+  const change = { kind: "setRing", vnodes: 600, members: [], atMs: 1 } as const;
+  expect(() => assertAgreed(cluster.state, change)).toThrow("upgrade a");
+  const version = announcedVersion("0.2.0", 15);
+  for (const nodeId of "abc") cluster.do({ kind: "update", member: facts(nodeId, { version }) });
+  cluster.do({ kind: "raiseCommandVersion", version: 15 });
+  expect(decodeCommand(encodeCommand(change))).toEqual({ is: "command", command: change });
+  expect(() => encodeCommand({ ...change, vnodes: 641 })).toThrow("vnodes");
+  cluster.do(change);
+  expect([cluster.state.ring.parameters.vnodes, cluster.state.change?.ring.parameters.vnodes]).toEqual([
+    20, 600,
+  ]);
+  cluster.do({ kind: "setRing", copies: 3, members: [] });
+  cluster.handOver();
+  cluster.handOver();
+  const { ring } = decodeState(encodeState(cluster.state), 15);
+  expect(ring.parameters).toMatchObject({ vnodes: 600, replicationFactor: 3 });
 });
 
 describe("the switch to sharding by host", () => {

@@ -84,10 +84,12 @@ export interface BrokerConfig {
     readonly advertisedHost: string | undefined;
     readonly zone: string | undefined;
     readonly weightPercent: number;
-    /** `copies` and `shardBucketMs` apply to the whole cluster, and are read only from the broker that forms it. */
+    /** This key and the next three apply to the whole cluster, and are read only from the broker that forms it. */
     readonly copies: number;
     /** 1 or a multiple of an hour. */
     readonly shardBucketMs: number;
+    readonly virtualNodes: number;
+    readonly hash: "crc32-fmix32" | "crc32" | "murmur3";
     readonly copyBytesPerSecondMax: number;
     /** 0: never. */
     readonly replaceAfterMs: number;

@@ -2,7 +2,7 @@ import { key } from "../../key.ts";
 import { isListenable } from "../../loopback.ts";
 import type { Keys } from "../../schema.ts";
 import { day, hour, MiB, minute } from "../../units.ts";
-import { boolean, bytes, duration, integer, text } from "../../value-type.ts";
+import { boolean, bytes, duration, integer, oneOf, text } from "../../value-type.ts";
 import type { BrokerConfig } from "../config.ts";
 import { areSeeds, path, port } from "../values.ts";
 
@@ -77,6 +77,18 @@ export const clusterKeys: Keys<BrokerConfig["cluster"]> = {
     restart: true,
     description:
       "How long a host's reports go to the same owner: whole hours, or 1 ms with Redis. It is read when the cluster is formed. A host stays with its owners unless this key is set.",
+  }),
+  virtualNodes: key(integer({ min: 1, max: 640 }), {
+    default: 150,
+    restart: true,
+    description:
+      "Number of points on the ring for a broker of the default weight. More make the shares more even. It is read when the cluster is formed; change it later with `monctl ring set`.",
+  }),
+  hash: key(oneOf("crc32-fmix32", "crc32", "murmur3"), {
+    default: "crc32-fmix32",
+    restart: true,
+    description:
+      "Hash function of the ring. Plain `crc32` gives less even shares than the other two. It is read when the cluster is formed, and cannot be changed.",
   }),
   replaceAfterMs: key(duration({ min: 0, max: 7 * day }), {
     default: 10 * minute,
