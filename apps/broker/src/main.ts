@@ -73,7 +73,10 @@ async function main(): Promise<void> {
   }
   if (action === "print") {
     // Unless these keys are set, their values depend on the available memory or on the cluster's ring.
-    const adjusted = [...fittedKeys, "cluster.copies", "cluster.weightPercent"];
+    const adjusted = [
+      ...fittedKeys,
+      ...["copies", "shardBucketMs", "virtualNodes", "weightPercent"].map((key) => `cluster.${key}`),
+    ];
     process.stdout.write(
       printConfig(loadBrokerConfig(read()), { origins: true, secretReferences: true, adjusted }),
     );

@@ -77,6 +77,8 @@ it("prints a file that is valid, with a secret as the reference to its file", { 
   const { stdout } = await runBroker(["--print-config", "--set", `access.adminTokenFile=${tokenFile}`]);
   expect(stdout).toContain(`adminTokenFile: ${tokenFile}`);
   expect(stdout).toContain("# cacheBytes: 128MiB");
+  // A value would make a new cluster shard by time.
+  expect(stdout).toContain("# shardBucketMs: 1h");
   expect(stdout).not.toContain(token);
   expect(await check("--config", await file("printed.yaml", stdout))).toEqual(valid);
 });
