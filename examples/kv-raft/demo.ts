@@ -1,65 +1,59 @@
-/** Runs a cluster in this process, on real sockets and disks, and replaces one of its members. */
+/** Runs three processes of main.ts, kills each in turn, and then replaces one by a fourth. */
+import { type ChildProcess, fork } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { Code, ConnectError, createClient } from "@connectrpc/connect";
-import { createGrpcTransport } from "@connectrpc/connect-node";
-import { KeyValueService } from "./src/gen/kv/v1/kv_pb.ts";
-import { Member } from "./src/member.ts";
 
-const disks = await mkdtemp(join(tmpdir(), "kv-raft-"));
-const urls = new Map<string, string>();
-const members = new Map<string, Member>();
+const cwd = await mkdtemp(`${tmpdir()}/kv-raft-`);
+const servers = Array.from({ length: 8 }, () => createServer().listen(0, "127.0.0.1"));
+await Promise.all(servers.map((server) => once(server, "listening")));
+const ports = servers.map((server) => String((server.address() as AddressInfo).port));
+for (const server of servers) server.close();
 
-/** Starts members. Each knows the addresses of the other new members and of those already running. */
-async function start(ids: string[], bootstrap?: string[]): Promise<void> {
-  const peers = new Map(urls);
-  for (const id of ids) {
-    const member = new Member({ id, directory: join(disks, id), peers, bootstrap });
-    const url = await member.listen(0);
-    members.set(id, member);
-    urls.set(id, url);
-    peers.set(id, url);
-  }
-  await Promise.all(ids.map((id) => members.get(id)!.start()));
+const ids = ["a", "b", "c", "d"];
+const httpPort = (id: string) => ports[4 + ids.indexOf(id)]!;
+const running = new Map<string, ChildProcess>();
+process.once("exit", () => {
+  for (const child of running.values()) child.kill("SIGKILL");
+});
+
+async function start(id: string): Promise<void> {
+  const args = [id, httpPort(id), ports[ids.indexOf(id)]!, ...ports.slice(0, 3)];
+  const child = fork(`${import.meta.dirname}/main.ts`, args, {
+    cwd,
+    stdio: ["ignore", "pipe", "inherit", "ipc"],
+  });
+  running.set(id, child);
+  await once(child.stdout!, "data");
 }
 
-const connect = (baseUrl: string) => createClient(KeyValueService, createGrpcTransport({ baseUrl }));
-const at = (id: string) => connect(urls.get(id)!);
-const leader = async () => connect((await at("b").listMembers({})).leaderUrl);
-
-/** Retries a call while the cluster elects a leader or changes its members. */
-async function retry<T>(call: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await call();
-    } catch (error) {
-      const { code } = ConnectError.from(error);
-      if (attempt === 100 || (code !== Code.Unavailable && code !== Code.Unknown)) throw error;
-      await sleep(200);
-    }
-  }
+async function end(id: string, signal: NodeJS.Signals): Promise<void> {
+  running.get(id)!.kill(signal);
+  await once(running.get(id)!, "exit");
 }
 
-async function show(id: string): Promise<void> {
-  const { value } = await retry(() => at(id).get({ key: "colour" }));
-  const { ids } = await retry(() => at(id).listMembers({}));
-  console.log(`${id} reads ${value}; the members are ${ids.join(", ")}`);
+async function colour(id: string, value?: string): Promise<string> {
+  const init = value === undefined ? {} : { method: "PUT", body: value };
+  return await (await fetch(`http://127.0.0.1:${httpPort(id)}/colour`, init)).text();
 }
 
-await start(["a", "b", "c"], ["a", "b", "c"]);
-await retry(() => at("a").put({ key: "colour", value: "red" }));
-await show("c");
+await Promise.all(["a", "b", "c"].map(start));
+for (const [victim, writer, value] of [
+  ["a", "b", "red"],
+  ["b", "c", "green"],
+  ["c", "a", "blue"],
+] as const) {
+  await end(victim, "SIGKILL");
+  await colour(writer, value);
+  await start(victim);
+  console.log(`${victim} was killed while ${writer} wrote ${value}, and reads ${await colour(victim)}`);
+}
 
-await start(["d"]);
-await retry(async () => (await leader()).addMember({ id: "d", url: urls.get("d")! }));
-await show("d");
+await start("d");
+await end("a", "SIGUSR2");
+await end("b", "SIGKILL");
+console.log(`d has replaced a, b is killed, and d reads ${await colour("d")}`);
 
-await retry(async () => (await leader()).removeMember({ id: "a" }));
-await members.get("a")!.stop();
-await retry(() => at("d").put({ key: "colour", value: "blue" }));
-await show("b");
-
-for (const member of members.values()) await member.stop();
-await rm(disks, { recursive: true });
+await Promise.all(["c", "d"].map((id) => end(id, "SIGTERM")));
+await rm(cwd, { recursive: true });

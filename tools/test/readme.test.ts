@@ -36,3 +36,9 @@ it.each([
 it("the Chinese README has the same examples", () => {
   expect(snippetsOf("README.zh-CN.md").map(({ code }) => code)).toEqual([ring!.code, raft!.code]);
 });
+
+it("the README of @mon/raft begins with the example kv-raft", () => {
+  expect(snippetsOf("packages/raft/README.md")[0]!.code).toBe(
+    readFileSync(path.join(root, "examples/kv-raft/main.ts"), "utf8"),
+  );
+});

@@ -21,6 +21,7 @@ const statusOf: Readonly<Record<RaftErrorCode, Code>> = {
   RAFT_BUSY: Code.Unavailable,
   RAFT_PROPOSAL_LOST: Code.Aborted,
   RAFT_OUTCOME_UNKNOWN: Code.Unknown,
+  RAFT_RESULT_UNAVAILABLE: Code.Unknown,
   RAFT_MALFORMED: Code.InvalidArgument,
   RAFT_INDEX_OVERFLOW: Code.OutOfRange,
   RAFT_TERM_FAR_AHEAD: Code.InvalidArgument,

@@ -19,6 +19,7 @@ export type RaftErrorCode =
   // Appended; lost, or with an unknown result.
   | "RAFT_PROPOSAL_LOST"
   | "RAFT_OUTCOME_UNKNOWN"
+  | "RAFT_RESULT_UNAVAILABLE"
   // Messages and peers.
   | "RAFT_MALFORMED"
   | "RAFT_INDEX_OVERFLOW"

@@ -18,4 +18,5 @@ export {
 export { type EntryType, type LogIndex, MAX_INDEX, origin } from "./entry.ts";
 export { LogImage } from "./memory/log-image.ts";
 export { parseResult, stringifyResult, survivesJson } from "./node/json-result.ts";
+export { raftNodeDefaults, resolveRaftNodeOptions } from "./node/options.ts";
 export { SimProcess, VirtualLoop } from "./testing/virtual-loop.ts";

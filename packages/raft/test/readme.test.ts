@@ -5,7 +5,8 @@ import { describe, expect, it } from "vitest";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const readme = readFileSync(`${root}/README.md`, "utf8");
-const snippets = [...readme.matchAll(/^```ts\n(.*?)^```$/gms)].map((match) => match[1]!);
+/** The first snippet is the example kv-raft, which the pack test runs. */
+const snippets = [...readme.matchAll(/^```ts\n(.*?)^```$/gms)].map((match) => match[1]!).slice(1);
 
 describe("the README", () => {
   it("has a cluster in under 60 lines", () => {

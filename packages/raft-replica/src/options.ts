@@ -1,0 +1,130 @@
+import type { RaftError, RaftNodeOptions } from "@mon/raft";
+import { assertOptionNames, raftNodeDefaults, resolveRaftNodeOptions } from "@mon/raft/internal";
+import { type Address, formatAddress, isLoopback, isWildcard, parseAddress } from "./address.ts";
+import type { DiskMachine, Machine } from "./machine.ts";
+import { type AnyMachine, assertMachine } from "./machine-fsm.ts";
+
+/** The options of `openReplica`. An address is `host:port`, or only a port of `127.0.0.1`. */
+export interface ReplicaOptions<Command, Result, Item = unknown> {
+  /** The name of this replica, unique in its cluster. 1 to 128 characters. */
+  readonly id: string;
+  /** The directory for the log and the snapshots. It is created if it is missing. */
+  readonly directory: string;
+  /** The address on which this replica serves the others. Port 0 is any free one. */
+  readonly listen: string | number;
+  /**
+   * Addresses of replicas. With an empty directory, this replica joins their cluster. If all of them are new, answer and have the same
+   * list, they form one. Give the first replicas a list with all of their addresses, so that none forms a second cluster after it has lost
+   * its disk. An empty list makes this replica form a cluster alone.
+   */
+  readonly join: readonly (string | number)[];
+  readonly machine: Machine<Command, Result, Item> | DiskMachine<Command, Result>;
+  /**
+   * A random string of at least 32 characters, the same on all replicas. It authenticates and encrypts their connections, as a pre-shared
+   * key of TLS 1.3. It is required if any address is not a loopback address.
+   */
+  readonly secret?: string | undefined;
+  /** The address at which the others reach this replica. The default is `listen`, unless that is `0.0.0.0` or `[::]`. */
+  readonly advertise?: string | number | undefined;
+  /** The timeout of `execute`, `read`, `remove` and `leave`. Default 10,000. */
+  readonly timeoutMs?: number;
+  /** Cancels `openReplica`, which otherwise waits for the other replicas without a limit. It has no effect afterwards. */
+  readonly signal?: AbortSignal;
+  /** Called for errors that the replica outlasts, such as an unreachable peer. The default emits a warning for each kind once a minute. */
+  readonly onError?: (error: RaftError) => void;
+  /** Options of the Raft node, such as `electionTimeoutMs`. */
+  readonly raft?: Partial<Omit<RaftNodeOptions, "forwardProposals" | "readTimeoutMs">>;
+}
+
+/** Validated options. */
+export interface ResolvedOptions {
+  readonly id: string;
+  readonly directory: string;
+  readonly listen: Address;
+  readonly advertise: Address | undefined;
+  /** Sorted, and without duplicates. */
+  readonly join: readonly string[];
+  readonly machine: AnyMachine;
+  readonly secret: string | undefined;
+  readonly timeoutMs: number;
+  readonly raft: RaftNodeOptions;
+}
+
+const names = [
+  "id",
+  "directory",
+  "listen",
+  "join",
+  "machine",
+  "secret",
+  "advertise",
+  "timeoutMs",
+  "signal",
+  "onError",
+  "raft",
+];
+const raftNames = Object.keys(raftNodeDefaults).filter(
+  (name) => name !== "forwardProposals" && name !== "readTimeoutMs",
+);
+const secretLengthMin = 32;
+/** A proposal is repeated after this time, in case it was lost on its way to the leader. */
+const proposalTimeoutMs = 3_000;
+
+/** @throws {TypeError | RangeError} naming the option that is missing, unknown or invalid */
+export function resolveOptions(options: ReplicaOptions<unknown, unknown>): ResolvedOptions {
+  assertOptionNames("openReplica", options, names);
+  const { id, directory, machine, secret, timeoutMs = 10_000, raft = {} } = options;
+  if (typeof id !== "string" || id.length < 1 || id.length > 128) {
+    throw new TypeError(`expected id to be a string of 1 to 128 characters, got ${JSON.stringify(id)}`);
+  }
+  if (typeof directory !== "string" || directory === "") {
+    throw new TypeError(`expected directory to be a path, got ${JSON.stringify(directory)}`);
+  }
+  if (!Array.isArray(options.join)) {
+    throw new TypeError(
+      "expected join to be an array with the addresses of the first replicas, or [] to form a cluster alone",
+    );
+  }
+  if (!Number.isSafeInteger(timeoutMs) || timeoutMs < 1 || timeoutMs >= 2 ** 31) {
+    throw new RangeError(`expected timeoutMs to be an integer from 1 to 2147483647, got ${timeoutMs}`);
+  }
+  assertMachine(machine);
+  assertOptionNames("the option raft", raft, raftNames);
+  const listen = parseAddress(options.listen, "listen", 0);
+  const advertise =
+    options.advertise === undefined ? undefined : parseAddress(options.advertise, "advertise");
+  const join = options.join.map((address) => parseAddress(address, "each address of join"));
+  assertSecret(secret, [listen, advertise ?? listen, ...join]);
+  if (isWildcard(advertise ?? listen)) {
+    throw new RangeError(
+      `the other replicas cannot connect to ${formatAddress(advertise ?? listen)}: set advertise to an address of this machine`,
+    );
+  }
+  return {
+    id,
+    directory,
+    listen,
+    advertise,
+    join: [...new Set(join.map(formatAddress))].sort(),
+    machine,
+    secret,
+    timeoutMs,
+    raft: resolveRaftNodeOptions({ proposalTimeoutMs, ...raft, readTimeoutMs: timeoutMs }),
+  };
+}
+
+function assertSecret(secret: unknown, addresses: readonly Address[]): void {
+  const advice = "such as the output of `openssl rand -hex 32`";
+  if (secret === undefined) {
+    const exposed = addresses.find((address) => !isLoopback(address));
+    if (exposed === undefined) return;
+    throw new RangeError(
+      `${formatAddress(exposed)} is not a loopback address: give all replicas the same secret, ${advice}`,
+    );
+  }
+  if (typeof secret !== "string" || secret.length < secretLengthMin) {
+    throw new RangeError(
+      `the secret must be a random string of at least ${secretLengthMin} characters, ${advice}`,
+    );
+  }
+}

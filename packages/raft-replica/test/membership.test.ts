@@ -1,0 +1,88 @@
+import { rm } from "node:fs/promises";
+import type { RaftError } from "@mon/raft";
+import { expect, it } from "vitest";
+import { freePorts } from "../../../tools/harness/free-port.ts";
+import { type Opened, replicas, rolesOf } from "./support.ts";
+
+type Three = [Opened, Opened, Opened];
+const secret = "0123456789abcdef0123456789abcdef";
+
+it("forms one cluster from a common list, and refuses a member that has lost its disk until it is removed", async () => {
+  const { open, root } = await replicas();
+  const join = await freePorts(3);
+  const at = (id: string) => open(id, { listen: join["abc".indexOf(id)]!, join });
+  const [a, b, c] = (await Promise.all(["a", "b", "c"].map(at))) as Three;
+  expect(await rolesOf(a)).toEqual(["a", "b", "c"]);
+  expect(await c.execute("x")).toBe(1);
+
+  await a.close();
+  await rm(`${root}/a`, { recursive: true });
+  await expect(at("a")).rejects.toThrow('call remove("a") on another replica');
+  await expect(b.remove("z")).rejects.toMatchObject({ code: "RAFT_CHANGE_REFUSED" });
+  await b.remove("a");
+  expect(await (await at("a")).list()).toEqual(["x"]);
+});
+
+it("elects a leader that a member has never heard of", async () => {
+  const { open } = await replicas();
+  const a = await open("a");
+  const b = await open("b", { join: [a.address] });
+  const c = await open("c", { join: [a.address], listen: (await freePorts(1))[0]! });
+  await c.close();
+  const d = await open("d", { join: [b.address] });
+  await a.leave();
+  await d.execute("x");
+  await b.close();
+
+  const again = await open("c", { listen: c.address });
+  expect(await d.execute("y")).toBe(2);
+  expect(await again.list()).toEqual(["x", "y"]);
+  expect(await rolesOf(d)).toEqual(["b", "c", "d"]);
+});
+
+it("follows a member that moves, and all of them if the list has their new addresses", async () => {
+  const { open } = await replicas();
+  const a = await open("a");
+  const b = await open("b", { join: [a.address] });
+  await b.close();
+  const [moveTo, ...join] = await freePorts(3);
+  const moved = await open("b", { listen: moveTo! });
+  await moved.execute("x");
+  expect(await a.members()).toMatchObject([{ address: a.address }, { address: moved.address }]);
+
+  await Promise.all([a.close(), moved.close()]);
+  const [first] = await Promise.all(
+    ["a", "b"].map((id, at) => open(id, { listen: join[at]!, join, secret })),
+  );
+  expect(await first!.list()).toEqual(["x"]);
+});
+
+it("closes a replica that was removed, and does not remove the last one", async () => {
+  const { open } = await replicas();
+  const a = await open("a");
+  const b = await open("b", { join: [a.address] });
+  const closed = expect(b.closed).rejects.toMatchObject({ code: "RAFT_NOT_MEMBER" });
+  await a.remove("b");
+  await closed;
+  await expect(a.leave()).rejects.toMatchObject({ code: "RAFT_CHANGE_REFUSED" });
+  expect(await a.execute("x")).toBe(1);
+});
+
+it.each([
+  ["another", "x".repeat(32)],
+  ["no", undefined],
+])("admits a replica with the secret, and reports one with %s secret", async (_, other) => {
+  const { open } = await replicas();
+  const a = await open("a", { secret, raft: { trailingEntries: 0 } });
+  const abort = new AbortController();
+  const onError = (error: RaftError) => abort.abort(error);
+  const refused = open("x", { join: [a.address], secret: other, signal: abort.signal, onError });
+  const reported = expect(refused).rejects.toThrow("Check that it is a replica with the same secret");
+  await a.execute("x");
+  await a.node.snapshot();
+  const b = await open("b", { join: [a.address], secret });
+  await reported;
+  expect(await b.list()).toEqual(["x"]);
+  expect(b.node.metrics.snapshotsInstalled).toBeGreaterThan(0);
+  expect(await rolesOf(b)).toEqual(["a", "b"]);
+});

@@ -1,0 +1,3 @@
+import { defineTests } from "../../tools/harness/define-tests.ts";
+
+export default defineTests();
