@@ -6,9 +6,10 @@ import type { PutConnection } from "./put-connection.ts";
 /** The size of each value. */
 export const valueBytes = 256;
 /** The number of keys, which are written in rotation. */
-const keyCount = 10_000;
+export const keyCount = 100_000;
 /** The delay before a client retries a failed put. */
 const retryMs = 5;
+const fillAttemptsMax = 1_000;
 
 /** The throughput and latency of a load. */
 export interface LoadResult {
@@ -25,16 +26,16 @@ export async function runLoad(
   clients: number,
   seconds: number,
 ): Promise<LoadResult> {
-  const puts = putRequests;
+  // The first call encodes all requests, which must not be measured.
+  nextPut();
   const latencies: number[] = [];
   let failed = 0;
-  let next = 0;
   const beganMs = performance.now();
   const endMs = beganMs + seconds * 1_000;
   const client = (): Promise<void> => {
     const { promise, resolve } = Promise.withResolvers<void>();
     let sentMs = beganMs;
-    const put = (): void => connection.put(puts[next++ % keyCount]!, done);
+    const put = (): void => connection.put(nextPut(), done);
     const done = (ok: boolean): void => {
       const nowMs = performance.now();
       if (ok) latencies.push(nowMs - sentMs);
@@ -74,6 +75,26 @@ export function putRequest(key: string): Uint8Array {
   return writer.finish();
 }
 
-const putRequests: readonly Uint8Array[] = Array.from({ length: keyCount }, (_, at) =>
-  putRequest(`key-${at}`),
-);
+/** Writes every key once, so that each measurement has the whole state. @throws {Error} if puts keep failing */
+export async function fillKeys(connection: PutConnection, clients: number): Promise<void> {
+  let left = keyCount;
+  const client = async (): Promise<void> => {
+    while (left-- > 0) {
+      const put = nextPut();
+      for (let attempt = 1; !(await new Promise((resolve) => connection.put(put, resolve))); attempt++) {
+        if (attempt === fillAttemptsMax) throw new Error(`a put has failed ${attempt} times`);
+        await delay(retryMs);
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: clients }, client));
+}
+
+let putRequests: readonly Uint8Array[] | undefined;
+let next = 0;
+
+/** Each load continues with the key after the last one of the load before. */
+function nextPut(): Uint8Array {
+  putRequests ??= Array.from({ length: keyCount }, (_, at) => putRequest(`key-${at}`));
+  return putRequests[next++ % keyCount]!;
+}

@@ -1,7 +1,7 @@
 import { cpuSeconds } from "../cpu-time.ts";
 import type { Cluster } from "./cluster.ts";
 import { startEtcd } from "./etcd-cluster.ts";
-import { type LoadResult, runLoad } from "./load.ts";
+import { fillKeys, type LoadResult, runLoad } from "./load.ts";
 import { openStreamConnection, openUnaryConnection, type PutConnection, putPaths } from "./put-connection.ts";
 import { ServiceCluster } from "./service-cluster.ts";
 
@@ -28,6 +28,7 @@ export interface PutRaceOptions {
 
 /** The warm-up time of each lane. */
 const warmUpSeconds = 5;
+const fillClients = 1_000;
 
 /**
  * Sends puts to etcd and to the key-value service. Both run throughout, so the idle one's overhead is the same for all. The
@@ -37,6 +38,14 @@ export async function racePuts(options: PutRaceOptions): Promise<PutVisit[]> {
   const { clients, directory, progress, rounds } = options;
   await using etcd = await startEtcd(directory);
   await using mon = await ServiceCluster.start(directory);
+  for (const [lane, cluster] of [
+    ["etcd", etcd],
+    ["mon stream", mon],
+  ] as const) {
+    const connection = await openConnection(lane, cluster.leaderPort, fillClients);
+    await fillKeys(connection, fillClients).finally(() => connection.close());
+  }
+  progress("both have all keys");
   // Both servers are warmed up, so that the steady state is measured.
   for (const lane of lanes)
     await visitLane(lane, lane === "etcd" ? etcd : mon, 64, { ...options, seconds: warmUpSeconds });

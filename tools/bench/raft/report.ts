@@ -3,6 +3,7 @@ import { percentile } from "../percentile.ts";
 import { type Spread, spread } from "../results.ts";
 import { markdownTable } from "../table.ts";
 import type { CoreRound, GrowthStage, Throughput } from "./core-race.ts";
+import { keyCount } from "./load.ts";
 import { type Lane, lanes, type PutVisit } from "./put-race.ts";
 
 /** How long a member took to start, by what its log held. */
@@ -115,8 +116,8 @@ export function putSection(
 
 ${markdownTable(head, rows)}
 
-Three local members each, default options, data on one disk: ${etcd}, and the key-value service of \`tools/harness/raft-service\`. Each
-client sends its next put to the leader when the one before is acknowledged; 10,000 keys. Medians of n = ${rounds} rounds of ${seconds} s, the range
+Three local members each, default options, data on one disk: ${etcd}, and a key-value service that calls \`execute\` of \`openReplica\` for each put. Each
+client sends its next put to the leader when the one before is acknowledged. Both have ${whole(keyCount)} keys from the start. Medians of n = ${rounds} rounds of ${seconds} s, the range
 in brackets. etcd and "unary" get the same calls, "stream" one stream with several puts in a message. CPU is that of all members.
 `;
 }

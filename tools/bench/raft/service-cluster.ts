@@ -1,7 +1,7 @@
 import path from "node:path";
+import type { Status } from "@mon/raft";
 import { freePorts } from "../../harness/free-port.ts";
 import { operate } from "../../harness/raft-service/client.ts";
-import type { MemberStatus } from "../../harness/raft-service/member.ts";
 import { type Cluster, eventually } from "./cluster.ts";
 import { Program } from "./program.ts";
 
@@ -13,7 +13,7 @@ interface Member {
   process: Program;
 }
 
-/** Three members of `tools/harness/raft-service` with default options. */
+/** Three processes of `replica-member.ts`. */
 export class ServiceCluster implements Cluster {
   readonly name = "mon";
   readonly #directory: string;
@@ -30,10 +30,10 @@ export class ServiceCluster implements Cluster {
   static async start(directory: string, nodeFlags: readonly string[] = []): Promise<ServiceCluster> {
     const ids = ["a", "b", "c"];
     const ports = await freePorts(2 * ids.length);
-    const peers = ids.map((id, at) => `${id}=127.0.0.1:${ports[2 * at]}`).join();
+    const join = ids.map((_, at) => ports[2 * at]!);
     const members = ids.map((id, at): Member => {
       const [peerPort, port] = [ports[2 * at]!, ports[2 * at + 1]!];
-      return { id, peerPort, port, process: startMember(directory, id, peers, port, nodeFlags) };
+      return { id, peerPort, port, process: startMember(directory, { id, peerPort, port }, join, nodeFlags) };
     });
     const cluster = new ServiceCluster(directory, members);
     try {
@@ -67,11 +67,11 @@ export class ServiceCluster implements Cluster {
   async findLeader(): Promise<void> {
     this.#leader = await eventually("the members to agree on a leader", async () => {
       const found = await Promise.all(this.#members.map((member) => statusOf(member)));
-      const leaderId = found[0]!.raft?.leaderId;
+      const leaderId = found[0]!.leaderId;
       const leader = this.#members.findIndex(({ id }) => id === leaderId);
-      const committed = found[leader]?.raft?.committed ?? 0;
+      const committed = found[leader]?.committed ?? 0;
       const agree = found.every(
-        ({ raft }) => raft?.leaderId === leaderId && raft!.applied >= committed - 1_000,
+        (status) => status.leaderId === leaderId && status.applied >= committed - 1_000,
       );
       return leader >= 0 && agree ? this.#members[leader] : undefined;
     });
@@ -86,8 +86,8 @@ export class ServiceCluster implements Cluster {
   async restartKilled(): Promise<void> {
     const member = this.#leader;
     await member.process.ended();
-    const peers = this.#members.map(({ id, peerPort }) => `${id}=127.0.0.1:${peerPort}`).join();
-    member.process = startMember(this.#directory, member.id, peers, member.port);
+    const join = this.#members.map(({ peerPort }) => peerPort);
+    member.process = startMember(this.#directory, member, join);
     await member.process.line();
     await this.findLeader();
   }
@@ -99,19 +99,18 @@ export class ServiceCluster implements Cluster {
 
 function startMember(
   directory: string,
-  id: string,
-  peers: string,
-  port: number,
+  { id, peerPort, port }: Omit<Member, "process">,
+  join: readonly number[],
   nodeFlags: readonly string[] = [],
 ): Program {
   const data = path.join(directory, id);
-  const args = ["--id", id, "--peers", peers, "--listen", `127.0.0.1:${port}`, "--data", data];
-  return Program.startScript("tools/harness/raft-service/main.ts", args, {
+  const args = [id, data, port, peerPort, ...join].map(String);
+  return Program.startScript("tools/bench/raft/replica-member.ts", args, {
     logFile: `${data}.log`,
     nodeFlags,
   });
 }
 
-async function statusOf({ port }: Member): Promise<MemberStatus> {
-  return (await operate(`http://127.0.0.1:${port}`, "Status", {}, 2_000)) as MemberStatus;
+async function statusOf({ port }: Member): Promise<Status> {
+  return (await operate(`http://127.0.0.1:${port}`, "Status", {}, 2_000)) as Status;
 }

@@ -21,7 +21,7 @@ import {
   encodeJson,
   encodeRequest,
 } from "./wire.ts";
-import type { Writer } from "./write-batcher.ts";
+import type { WriteBatcher, Writer } from "./write-batcher.ts";
 
 const MiB = 1024 * 1024;
 const messageBytesMax = 4 * MiB;
@@ -35,10 +35,15 @@ const operatorCalls: readonly string[] = ["Status", "TransferLeadership", "Chang
 /** gRPC status codes. */
 const status = { ok: "0", unknown: "2", invalid: "3", unimplemented: "12", unavailable: "14" } as const;
 
+/** What the server needs of a service. */
+export interface Calls extends Pick<Service, "get" | "operate"> {
+  readonly writes: Pick<WriteBatcher, "add">;
+}
+
 /**
- * Serves a {@link Service} by gRPC directly on HTTP/2 streams. Without a framework, a message costs only a few microseconds.
+ * Serves a service by gRPC directly on HTTP/2 streams. Without a framework, a message costs only a few microseconds.
  */
-export function createGrpcServer(service: Service): Http2Server {
+export function createGrpcServer(service: Calls): Http2Server {
   const settings = { enablePush: false, initialWindowSize: 2 * MiB, maxConcurrentStreams: 4096 };
   const server = createServer({ settings });
   server.on("session", (session: ServerHttp2Session) => {
@@ -97,7 +102,7 @@ function receive(stream: ServerHttp2Stream, then: (message: Uint8Array) => void)
   });
 }
 
-function serveCall(stream: ServerHttp2Stream, service: Service, kind: CallKind): void {
+function serveCall(stream: ServerHttp2Stream, service: Calls, kind: CallKind): void {
   const answer = (answered: Answer): void => {
     if (answered.error !== undefined) refuse(stream, status.unavailable, answered.error);
     else reply(stream, encodeAnswer(answered));
@@ -117,7 +122,7 @@ function serveCall(stream: ServerHttp2Stream, service: Service, kind: CallKind):
   });
 }
 
-function serveOperator(stream: ServerHttp2Stream, service: Service, method: string): void {
+function serveOperator(stream: ServerHttp2Stream, service: Calls, method: string): void {
   receive(stream, (message) => {
     service.operate(method, decodeJson(message)).then(
       (result) => reply(stream, encodeJson(result ?? {})),
@@ -127,7 +132,7 @@ function serveOperator(stream: ServerHttp2Stream, service: Service, method: stri
 }
 
 /** Serves a stream of calls. Responses from the same event loop turn share a message. */
-function serveExchange(stream: ServerHttp2Stream, service: Service): void {
+function serveExchange(stream: ServerHttp2Stream, service: Calls): void {
   stream.respond(responseHeaders, { waitForTrailers: true });
   stream.once("wantTrailers", () => stream.sendTrailers({ "grpc-status": status.ok }));
   const answers = new AnswerStream(stream);

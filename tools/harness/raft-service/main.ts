@@ -1,6 +1,6 @@
 /**
  * One member of a replicated key-value service built on `@mon/raft`, `@mon/raft-level` and `@mon/raft-connect`. It is a test
- * tool: `npm run chaos -- raft` kills, pauses and partitions it, and `npm run bench:raft` measures it.
+ * tool: `npm run chaos -- raft` kills, pauses and partitions it.
  *
  *     node --conditions=@mon/source tools/harness/raft-service/main.ts \
  *       --id a --peers a=127.0.0.1:7001,b=127.0.0.1:7002,c=127.0.0.1:7003 --listen 127.0.0.1:7101 --data /var/tmp/a
