@@ -1,4 +1,4 @@
-import { type BrokerConfig, brokerSchema, loadConfig, scalingOptionsOf } from "@mon/config";
+import { autoscalerOptionsOf, type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import { ConfigError } from "@mon/config-file/internal";
 import { isNews, type ScalingChange } from "@mon/hostmgr/internal";
 import { Autoscaler, type BrokerLoad, type ScalingDecision } from "@mon/hostmgr/scaling";
@@ -30,7 +30,7 @@ const decisionsMax = 100_000;
 /** Runs the autoscaler in virtual time, and returns each decision that differs from the previous one. @throws {MonctlError} */
 export function simulate({ brokers: first, phases, forMs, set }: Simulation): ScalingDecision[] {
   const { scaling, cluster } = configOf(set);
-  const scaler = new Autoscaler(scalingOptionsOf(scaling));
+  const scaler = new Autoscaler(autoscalerOptionsOf(scaling));
   if (forMs / scaling.everyMs > decisionsMax) {
     const hint = "ask for less time, or raise scaling.everyMs";
     throw new MonctlError("MONCTL_USAGE", `expected at most ${decisionsMax} decisions`, { hint });

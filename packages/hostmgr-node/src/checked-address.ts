@@ -1,4 +1,5 @@
 import { lookup } from "node:dns/promises";
+import { assertOptionNames } from "@mon/base/internal";
 import { type IpRange, parseAddress, parseRange, refusalOf } from "@mon/hostmgr/internal";
 import { HostIoError } from "./errors.ts";
 
@@ -29,7 +30,9 @@ export class AddressChooser {
   readonly #resolver: Resolver;
 
   /** @throws {RangeError} for an invalid range */
-  constructor({ ranges, resolver = systemResolver }: AddressPolicy = {}) {
+  constructor(policy: AddressPolicy = {}) {
+    assertOptionNames("AddressChooser", policy, ["ranges", "resolver"]);
+    const { ranges, resolver = systemResolver } = policy;
     this.#ranges = ranges?.map(parseRange);
     this.#resolver = resolver;
   }

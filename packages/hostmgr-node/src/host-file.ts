@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { open } from "node:fs/promises";
 import path from "node:path";
+import { assertOptionNames } from "@mon/base/internal";
 import type { ListedHost } from "@mon/hostmgr/hosts";
 import type { AddressRefusal } from "@mon/hostmgr/internal";
 import { HostIoError } from "./errors.ts";
@@ -53,6 +54,7 @@ export class HostFile {
   #state: "created" | "watching" | "stopped" = "created";
 
   constructor(options: HostFileOptions) {
+    assertOptionNames("HostFile", options, ["file", "refusalOf", "pollMs", "onHosts", "onFault"]);
     this.#options = options;
     this.#watch = new FolderWatch(path.dirname(path.resolve(options.file)), (name) => this.#onEvent(name));
   }

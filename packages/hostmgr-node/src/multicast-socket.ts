@@ -1,6 +1,7 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { networkInterfaces } from "node:os";
+import { assertOptionNames } from "@mon/base/internal";
 import { HostIoError } from "./errors.ts";
 
 /** The group, the port and the callbacks. */
@@ -37,6 +38,7 @@ export class MulticastSocket {
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: MulticastSocketOptions) {
+    assertOptionNames("MulticastSocket", options, ["group", "port", "interfaces", "onPacket", "onFault"]);
     this.#options = options;
     this.#group = options.group ?? "239.255.77.79";
     this.#port = options.port ?? 7_446;

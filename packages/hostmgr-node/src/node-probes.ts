@@ -1,3 +1,4 @@
+import { assertOptionNames } from "@mon/base/internal";
 import type { Probes } from "@mon/hostmgr/hosts";
 import { AddressChooser, type AddressPolicy } from "./checked-address.ts";
 import { grpcHealthOnce } from "./grpc-probe.ts";
@@ -17,8 +18,15 @@ export interface NodeProbesOptions extends AddressPolicy {
 
 /** Probes that use this machine's sockets and processes. Each call closes what it opened before it settles. */
 export function createNodeProbes(options: NodeProbesOptions = {}): Probes {
-  const { scriptFolders = [], scriptUser, scriptsMax = 4 } = options;
-  const addresses = new AddressChooser(options);
+  assertOptionNames("createNodeProbes", options, [
+    "ranges",
+    "resolver",
+    "scriptFolders",
+    "scriptUser",
+    "scriptsMax",
+  ]);
+  const { scriptFolders = [], scriptUser, scriptsMax = 4, ...policy } = options;
+  const addresses = new AddressChooser(policy);
   const scripts = new Semaphore(scriptsMax);
   return {
     connect: async ({ host, port }, { signal }) =>

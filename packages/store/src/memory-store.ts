@@ -1,3 +1,4 @@
+import { assertOptionNames } from "@mon/base/internal";
 import { BaseStore } from "./base-store.ts";
 import { type Admission, Catalogue, type CatalogueOptions } from "./catalogue/catalogue.ts";
 import { listHosts } from "./catalogue/host-list.ts";
@@ -72,12 +73,10 @@ export class MemoryStore extends BaseStore implements CompleteStore {
   readonly #now: () => number;
 
   /** @throws {RangeError} when an option is out of range */
-  constructor({
-    breathe = async () => {},
-    now = () => Number.POSITIVE_INFINITY,
-    ...limits
-  }: MemoryStoreOptions = {}) {
+  constructor(options: MemoryStoreOptions = {}) {
     super();
+    assertOptionNames("MemoryStore", options, ["maxSeriesPerHost", "maxSeriesPerSource", "breathe", "now"]);
+    const { breathe = async () => {}, now = () => Number.POSITIVE_INFINITY, ...limits } = options;
     this.#catalogue = new Catalogue(limits);
     this.#breathe = breathe;
     this.#now = now;

@@ -12,3 +12,7 @@ it("trims a host that has no data by when it was described last", async () => {
   expect(await store.trim(2_001)).toEqual({ beforeMs: 2_001, hostsRemoved: 1, seriesRemoved: 0 });
   expect(await store.hosts({ limit: 10 })).toEqual([]);
 });
+
+it("refuses a retention as an option, because only a trim removes samples", () => {
+  expect(() => new MemoryStore({ retentionMs: 1 } as never)).toThrow("MemoryStore has no option retentionMs");
+});

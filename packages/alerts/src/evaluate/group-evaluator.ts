@@ -1,9 +1,25 @@
+import { assertOptionNames } from "@mon/base/internal";
 import type { Labels } from "@mon/promql";
 import type { Rule, RuleGroup } from "../rules/rule.ts";
 import { type Alert, noAlerts } from "./alert.ts";
 import { AlertingEvaluator } from "./alerting-evaluator.ts";
 import { RecordingEvaluator } from "./recording-evaluator.ts";
 import type { RuleEvaluator, RuleEvaluatorDeps, RuleStatus } from "./rule-evaluator.ts";
+
+const depNames: readonly (keyof RuleEvaluatorDeps)[] = [
+  "store",
+  "settings",
+  "breathe",
+  "monotonicNow",
+  "rules",
+  "targetLabels",
+  "holdReason",
+  "lacksSamples",
+  "reportedAlerts",
+  "waitReason",
+  "pausedAtMs",
+  "openSinceMs",
+];
 
 /**
  * Evaluates the rules of a group in order and keeps the states of their alerts. Evaluations must not overlap. A rule that
@@ -15,6 +31,7 @@ export class GroupEvaluator {
   #periodEvaluatedAtMs: number | undefined;
 
   constructor(group: RuleGroup, deps: RuleEvaluatorDeps) {
+    assertOptionNames("GroupEvaluator", deps, depNames);
     this.group = group;
     const ruleDeps = { rules: (): readonly Rule[] => group.rules, ...deps };
     this.#rules = group.rules.map((rule) =>

@@ -10,7 +10,7 @@ export type { AlertmanagerAuthConfig, AlertsConfig, BrokerConfig, RetentionRule 
 export { isGuarded } from "./broker/guarded.ts";
 export type { HostCheckRule } from "./broker/host-check.ts";
 export { unlimitedSamples } from "./broker/keys/limits.ts";
-export { scalingOptionsOf } from "./broker/keys/scaling.ts";
+export { autoscalerOptionsOf, scalingOptionsOf } from "./broker/keys/scaling.ts";
 export { brokerSchema } from "./broker/schema.ts";
 export { changesBetween, valueAt } from "./changes.ts";
 export { describeSchema, type KeyDescription } from "./describe.ts";

@@ -6,7 +6,7 @@ import {
   type V1Scale,
   Watch,
 } from "@kubernetes/client-node";
-import { InvalidInputError, sleep } from "@mon/base/internal";
+import { assertOptionNames, InvalidInputError, sleep } from "@mon/base/internal";
 import { systemClock } from "@mon/base/node";
 import {
   type BrokerProvider,
@@ -51,6 +51,13 @@ export class KubernetesProvider implements BrokerProvider {
 
   /** @throws {RangeError} for an invalid name, or without an API server */
   constructor(options: KubernetesProviderOptions) {
+    assertOptionNames("KubernetesProvider", options, [
+      "statefulSet",
+      "kubeConfig",
+      "timeoutMs",
+      "attemptsMax",
+      "clock",
+    ]);
     const { statefulSet, kubeConfig } = options;
     if (!/^[a-z\d]([a-z\d.-]*[a-z\d])?$/.test(statefulSet))
       throw new InvalidInputError(`expected the name of a StatefulSet, got ${JSON.stringify(statefulSet)}`);

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, open, readdir, rm, stat } from "node:fs/promises";
 import path from "node:path";
-import { InvalidInputError } from "@mon/base/internal";
+import { assertOptionNames, InvalidInputError } from "@mon/base/internal";
 import {
   type BrokerProvider,
   type BrokerRequest,
@@ -56,6 +56,7 @@ export class ProcessProvider implements BrokerProvider {
 
   /** @throws {RangeError} on systems other than Linux */
   constructor(options: ProcessProviderOptions) {
+    assertOptionNames("ProcessProvider", options, ["command", "stateFolder", "env", "killAfterMs"]);
     if (process.platform !== "linux")
       throw new InvalidInputError(`brokers as processes need Linux, and this is ${process.platform}`);
     this.#options = options;

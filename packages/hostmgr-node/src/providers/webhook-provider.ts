@@ -1,5 +1,5 @@
 import { createHmac } from "node:crypto";
-import { InvalidInputError } from "@mon/base/internal";
+import { assertOptionNames, InvalidInputError } from "@mon/base/internal";
 import { systemClock } from "@mon/base/node";
 import { textOf } from "@mon/config-file/internal";
 import type { Clock } from "@mon/hostmgr/hosts";
@@ -44,7 +44,16 @@ export class WebhookProvider implements BrokerProvider {
 
   /** @throws {RangeError} for an invalid URL, secret or range */
   constructor(options: WebhookProviderOptions) {
-    const { url, secret, clock = systemClock } = options;
+    assertOptionNames("WebhookProvider", options, [
+      "url",
+      "secret",
+      "ranges",
+      "resolver",
+      "timeoutMs",
+      "attemptsMax",
+      "clock",
+    ]);
+    const { url, secret, ranges, resolver, clock = systemClock } = options;
     const parsed = URL.parse(url);
     if (parsed === null || !/^https?:$/.test(parsed.protocol))
       throw new InvalidInputError(`expected an http or https URL, got ${JSON.stringify(url)}`);
@@ -53,7 +62,7 @@ export class WebhookProvider implements BrokerProvider {
     this.#url = parsed;
     this.#secret = secret;
     this.#clock = clock;
-    this.#addresses = new AddressChooser(options);
+    this.#addresses = new AddressChooser({ ranges, ...(resolver && { resolver }) });
     this.#service = new RetryingService(options);
   }
 

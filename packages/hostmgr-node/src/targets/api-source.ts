@@ -7,11 +7,12 @@ export function apiSource(
   options: ApiEndpoint & { readonly clock: Clock; readonly intervalMs: number },
   refresh: (api: JsonApi, sink: TargetSink, signal: AbortSignal) => Promise<void>,
 ): TargetSource {
+  const { clock, intervalMs } = options;
   return {
     async run(sink, signal) {
-      const api = new JsonApi(options, options.clock);
+      const api = new JsonApi(options, clock);
       try {
-        await pollingSource(options, () => refresh(api, sink, signal)).run(sink, signal);
+        await pollingSource({ clock, intervalMs }, () => refresh(api, sink, signal)).run(sink, signal);
       } finally {
         api.close();
       }

@@ -1,4 +1,4 @@
-import type { Clock } from "@mon/base/internal";
+import { assertOptionNames, type Clock } from "@mon/base/internal";
 import { systemClock } from "@mon/base/node";
 import type { TargetSource } from "@mon/hostmgr/targets";
 import { consulSource } from "./consul-source.ts";
@@ -27,6 +27,12 @@ export function createTargetSource(
   config: TargetSourceConfig,
   options: TargetSourceOptions = {},
 ): TargetSource {
+  assertOptionNames("createTargetSource", options, [
+    "clock",
+    "env",
+    "resolvConfFile",
+    "serviceAccountFolder",
+  ]);
   const {
     clock = systemClock,
     env = process.env,

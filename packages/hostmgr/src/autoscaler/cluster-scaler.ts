@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@mon/base/internal";
+import { assertOptionNames, type Clock, type Timer } from "@mon/base/internal";
 import { answerWithin } from "./answer-within.ts";
 import { Autoscaler } from "./autoscaler.ts";
 import type { BrokerLoad } from "./broker-load.ts";
@@ -7,7 +7,7 @@ import { isOver, type ScalingAction } from "./scaling-action.ts";
 import type { ScalingCommand } from "./scaling-command.ts";
 import { isNews, type ScalingDecision } from "./scaling-decision.ts";
 import type { ScalingState } from "./scaling-fsm.ts";
-import { resolveScalingOptions, type ScalingOptions } from "./scaling-options.ts";
+import { resolveScalingOptions, type ScalingOptions, scalingOptionNames } from "./scaling-options.ts";
 import {
   defaultScalingRunnerOptions,
   type ScalingMembers,
@@ -80,7 +80,7 @@ export class ClusterScaler {
   constructor(deps: ClusterScalerDeps, options: Partial<ClusterScalerOptions> = {}) {
     this.#deps = deps;
     this.#options = ownOptionsOf(options);
-    this.#autoscaler = new Autoscaler(options);
+    this.#autoscaler = new Autoscaler(only(options, scalingOptionNames));
     const { clock, provider, members, state, propose, onFault } = deps;
     this.#runner = new ScalingRunner(
       {
@@ -91,7 +91,7 @@ export class ClusterScaler {
         propose: (action, call) => propose({ kind: "advance", action }, call),
         onFault: (action, error) => onFault?.(error, action),
       },
-      options,
+      only(options, runnerOptionNames),
     );
   }
 
@@ -103,8 +103,8 @@ export class ClusterScaler {
   configure(options: Partial<ClusterScalerOptions>): void {
     const { everyMs } = this.#options;
     this.#options = ownOptionsOf(options);
-    this.#autoscaler.configure(options);
-    this.#runner.configure(options);
+    this.#autoscaler.configure(only(options, scalingOptionNames));
+    this.#runner.configure(only(options, runnerOptionNames));
     // A running decision schedules the next one itself.
     if (this.#options.everyMs !== everyMs && this.#pause !== undefined) this.#schedule();
   }
@@ -229,9 +229,20 @@ export class ClusterScaler {
 /** The options that the scaler uses itself. */
 type OwnOptions = Pick<ClusterScalerOptions, "everyMs" | "callTimeoutMs" | "minBrokers">;
 
+const runnerOptionNames = Object.keys(defaultScalingRunnerOptions);
+
+function only(
+  options: Partial<ClusterScalerOptions>,
+  names: readonly string[],
+): Partial<ClusterScalerOptions> {
+  return Object.fromEntries(Object.entries(options).filter(([name]) => names.includes(name)));
+}
+
 function ownOptionsOf(options: Partial<ClusterScalerOptions>): OwnOptions {
+  assertOptionNames("ClusterScaler", options, ["everyMs", ...scalingOptionNames, ...runnerOptionNames]);
   const { everyMs = 15_000, callTimeoutMs = defaultScalingRunnerOptions.callTimeoutMs } = options;
-  return { everyMs, callTimeoutMs, minBrokers: resolveScalingOptions(options).minBrokers };
+  const { minBrokers } = resolveScalingOptions(only(options, scalingOptionNames));
+  return { everyMs, callTimeoutMs, minBrokers };
 }
 
 function withoutVictim(decision: ScalingDecision): ScalingDecision {

@@ -1,3 +1,5 @@
+import { assertOptionNames } from "@mon/base/internal";
+
 /** Targets and limits of an autoscaler. All fields have defaults, see `defaultScalingOptions`. */
 export interface ScalingOptions {
   /** The minimum number of brokers. Default 3. Removals also stop at the replication factor and the number of voters. */
@@ -60,6 +62,8 @@ const defaultScalingOptions: ScalingOptions = Object.freeze({
 
 const day = 86_400_000;
 
+export const scalingOptionNames: readonly string[] = [...Object.keys(defaultScalingOptions), "customTargets"];
+
 type NumericOption = Exclude<keyof ScalingOptions, "customTargets">;
 
 const ranges: Readonly<Record<NumericOption, readonly [min: number, max: number]>> = {
@@ -82,6 +86,7 @@ const ranges: Readonly<Record<NumericOption, readonly [min: number, max: number]
 
 /** Adds the defaults. @throws {RangeError} naming the option that is out of range, with its value */
 export function resolveScalingOptions(options: Partial<ScalingOptions> = {}): ScalingOptions {
+  assertOptionNames("Autoscaler", options, scalingOptionNames);
   const resolved = { ...defaultScalingOptions, ...options };
   for (const [name, [min, max]] of Object.entries(ranges)) {
     // Object.entries types the names as string.

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@mon/base/internal";
+import { assertOptionNames, type Clock, type Timer } from "@mon/base/internal";
 import { answerWithin } from "./answer-within.ts";
 import { type BrokerProvider, type BrokerRequest, ProviderError } from "./broker-provider.ts";
 import {
@@ -73,13 +73,13 @@ export class ScalingRunner {
 
   constructor(deps: ScalingRunnerDeps, options: Partial<ScalingRunnerOptions> = {}) {
     this.#deps = deps;
-    this.#options = { ...defaultScalingRunnerOptions, ...options };
+    this.#options = resolveOptions(options);
   }
 
   /** Replaces the options. Running actions continue, with the new timeouts. */
   configure(options: Partial<ScalingRunnerOptions>): void {
     const { pauseMs } = this.#options;
-    this.#options = { ...defaultScalingRunnerOptions, ...options };
+    this.#options = resolveOptions(options);
     if (this.#options.pauseMs !== pauseMs) this.#reschedule();
   }
 
@@ -211,4 +211,9 @@ export class ScalingRunner {
 /** Each attempt has its own key: a service that remembers keys would ignore a second attempt with the same one. */
 function requestOf({ nodeId, key, attempts }: ScalingAction): BrokerRequest {
   return { nodeId, key: `${key}-${attempts}` };
+}
+
+function resolveOptions(options: Partial<ScalingRunnerOptions>): ScalingRunnerOptions {
+  assertOptionNames("ScalingRunner", options, Object.keys(defaultScalingRunnerOptions));
+  return { ...defaultScalingRunnerOptions, ...options };
 }

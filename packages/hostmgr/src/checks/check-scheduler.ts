@@ -1,4 +1,10 @@
-import { type Clock, InvalidInputError, monotonicNow, type Timer } from "@mon/base/internal";
+import {
+  assertOptionNames,
+  type Clock,
+  InvalidInputError,
+  monotonicNow,
+  type Timer,
+} from "@mon/base/internal";
 import { crc32, fmix32 } from "@mon/hashring";
 import type { CheckOutcome } from "./check-outcome.ts";
 import type { CheckResult } from "./check-state.ts";
@@ -91,6 +97,7 @@ export class CheckScheduler {
   readonly #lateness = new Lateness();
 
   constructor(deps: CheckSchedulerDeps, options: Partial<CheckSchedulerOptions> = {}) {
+    assertOptionNames("CheckScheduler", options, Object.keys(defaultCheckSchedulerOptions));
     this.#deps = deps;
     this.#options = { ...defaultCheckSchedulerOptions, ...options };
     for (const [name, value] of Object.entries(this.#options)) {

@@ -1,4 +1,5 @@
 import { createHmac, hkdfSync, timingSafeEqual } from "node:crypto";
+import { assertOptionNames } from "@mon/base/internal";
 
 /**
  * An announcement of an agent or a broker on the local network. It is only a hint: the receiver verifies the sender before it
@@ -110,7 +111,9 @@ export class BeaconReader {
     crowded: 0,
   };
 
-  constructor(key: BeaconKey, { windowMs = 30_000, noncesMax = 8_192 }: BeaconReaderOptions = {}) {
+  constructor(key: BeaconKey, options: BeaconReaderOptions = {}) {
+    assertOptionNames("BeaconReader", options, ["windowMs", "noncesMax"]);
+    const { windowMs = 30_000, noncesMax = 8_192 } = options;
     this.#key = key;
     this.#windowMs = windowMs;
     this.#noncesMax = noncesMax;

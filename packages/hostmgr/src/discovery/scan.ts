@@ -1,4 +1,5 @@
 import {
+  assertOptionNames,
   type Clock,
   formatHostAndPort,
   InvalidInputError,
@@ -140,6 +141,17 @@ export class Scan {
 
   /** @throws {RangeError} for invalid ranges, port or pace, and for too many addresses */
   constructor(options: ScanOptions, deps: ScanDeps) {
+    assertOptionNames("Scan", options, [
+      "ranges",
+      "excludes",
+      "allowLarge",
+      "seed",
+      "port",
+      "expected",
+      "pace",
+      "identificationsMax",
+      "identifyTimeoutMs",
+    ]);
     const { port, pace, identificationsMax = 64, identifyTimeoutMs = 2_000 } = options;
     if (!Number.isInteger(port) || port < 1 || port > 65_535)
       throw new InvalidInputError(`expected port from 1 to 65535, got ${port}`);

@@ -1,4 +1,4 @@
-import type { Timer } from "@mon/base/internal";
+import { assertOptionNames, type Timer } from "@mon/base/internal";
 import { CheckScheduler, type CheckSchedulerStats } from "../checks/check-scheduler.ts";
 import type { CheckResult } from "../checks/check-state.ts";
 import { HostChecks } from "../checks/host-checks.ts";
@@ -95,6 +95,7 @@ export class HostMonitor {
   #state: "created" | "running" | "stopped" = "created";
 
   constructor(deps: HostMonitorDeps, options: HostMonitorOptions = {}) {
+    assertOptionNames("HostMonitor", options, ["registry", "scheduler", "opinions", "writer", "silence"]);
     const { self, ownerOf, confirmer, agreed, propose, checksOf, formerRhythm } = deps;
     const silence = { ...defaultSilenceOptions, ...options.silence };
     const clock = new MonitorClock(deps.clock);

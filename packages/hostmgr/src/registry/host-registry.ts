@@ -1,4 +1,4 @@
-import { SequentialMap } from "@mon/base/internal";
+import { assertOptionNames, SequentialMap } from "@mon/base/internal";
 import {
   afterResult,
   type CheckResult,
@@ -73,10 +73,10 @@ export class HostRegistry {
    * @throws {TypeError} when an option is not a number
    */
   constructor({ hostsMax = 100_000, ...options }: HostRegistryOptions = {}, merged?: (key: string) => void) {
+    assertOptionNames("HostRegistry", options, optionNames);
     this.#merged = merged;
     for (const [name, value] of Object.entries({ hostsMax, ...options }))
-      if (optionNames.includes(name) && value !== undefined && typeof value !== "number")
-        throw wrongType(name, "number", value);
+      if (value !== undefined && typeof value !== "number") throw wrongType(name, "number", value);
     this.#verdictOptions = { ...defaultVerdictOptions, ...options };
     this.#thresholds = { ...defaultCheckThresholds, ...options };
     this.#hostsMax = hostsMax;

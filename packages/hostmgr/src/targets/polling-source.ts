@@ -1,4 +1,4 @@
-import { type Clock, sleep } from "@mon/base/internal";
+import { assertOptionNames, type Clock, sleep } from "@mon/base/internal";
 import { errorText } from "./error-text.ts";
 import type { TargetSink, TargetSource } from "./target-source.ts";
 
@@ -11,9 +11,11 @@ export interface PollingOptions {
 
 /** Creates a source that calls `refresh` at once and then at an interval. A rejection is reported as a failure. */
 export function pollingSource(
-  { clock, intervalMs }: PollingOptions,
+  options: PollingOptions,
   refresh: (sink: TargetSink, signal: AbortSignal) => Promise<void>,
 ): TargetSource {
+  assertOptionNames("pollingSource", options, ["clock", "intervalMs"]);
+  const { clock, intervalMs } = options;
   return {
     async run(sink, signal) {
       while (!signal.aborted) {

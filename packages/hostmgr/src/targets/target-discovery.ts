@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { Backoff, type Clock, sleep } from "@mon/base/internal";
+import { assertOptionNames, Backoff, type Clock, sleep } from "@mon/base/internal";
 import { errorText } from "./error-text.ts";
 import type { TargetGroup, TargetSink, TargetSource } from "./target-source.ts";
 
@@ -36,6 +36,7 @@ export class TargetDiscovery {
   #status: DiscoveryStatus = { state: "pending", error: "", targetCount: 0, updatedAtMs: 0 };
 
   constructor(source: TargetSource, options: TargetDiscoveryOptions) {
+    assertOptionNames("TargetDiscovery", options, ["clock", "onChange", "targetsMax"]);
     this.#source = source;
     this.#options = options;
   }

@@ -1,3 +1,4 @@
+import { assertOptionNames } from "@mon/base/internal";
 import { Budget, type BudgetOptions } from "../budget.ts";
 import { invalidAt } from "../errors.ts";
 import type { Histogram } from "../histogram/histogram.ts";
@@ -44,6 +45,18 @@ export interface QueryOptions extends BudgetOptions {
     | undefined
   >;
 }
+
+const optionNames: readonly (keyof QueryOptions)[] = [
+  "signal",
+  "breathe",
+  "samplesMax",
+  "memory",
+  "seriesMax",
+  "lookBackMs",
+  "subqueryStepMs",
+  "parsed",
+  "delegate",
+];
 
 /** A series and its value at the evaluation time. */
 export interface VectorSample {
@@ -93,6 +106,7 @@ export async function queryInstant(
   timeMs: number,
   options: QueryOptions = {},
 ): Promise<QueryResult> {
+  assertOptionNames("queryInstant", options, optionNames);
   const parsed = parseAt(query, timeMs, options.parsed);
   const { expression, grid } = parsed;
   return await evaluate({ ...parsed, source, options }, async (evaluator, budget) => {
@@ -142,6 +156,7 @@ export async function queryRange(
   range: QueryRange,
   options: QueryOptions = {},
 ): Promise<Extract<QueryValue, { type: "matrix" }> & QueryNotes> {
+  assertOptionNames("queryRange", options, optionNames);
   const parsed = parseAt(query, range);
   const { expression, grid } = parsed;
   const type = typeOf(expression);

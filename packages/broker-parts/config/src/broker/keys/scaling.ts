@@ -200,25 +200,32 @@ function isSecret(secret: string): boolean {
   return secret.length >= 32;
 }
 
-/** The options that the scaler takes in another form: percentages as fractions, and some keys under other names. */
-interface ScalingShares {
-  readonly targetCpu: number;
-  readonly targetMemory: number;
-  readonly tolerance: number;
-  readonly outStepShare: number;
-  readonly ackP95MsMax: number;
-  readonly pauseMs: number;
-}
-
-/** The configuration as options of the `ClusterScaler` and the `Autoscaler` of `@mon/hostmgr`. */
-export function scalingOptionsOf(scaling: ScalingConfig): ScalingConfig & ScalingShares {
+/** The configuration as options of the `Autoscaler` of `@mon/hostmgr`, which takes percentages as fractions. */
+export function autoscalerOptionsOf(scaling: ScalingConfig): Readonly<Record<string, number>> {
+  const { minBrokers, maxBrokers, targetConnections, warmUpMs, outWindowMs, inWindowMs } = scaling;
+  const { outStepBrokers, outPeriodMs, inPeriodMs, inAfterOutMs } = scaling;
   return {
-    ...scaling,
+    minBrokers,
+    maxBrokers,
     targetCpu: scaling.targetCpuPercent / 100,
     targetMemory: scaling.targetMemoryPercent / 100,
-    tolerance: scaling.tolerancePercent / 100,
-    outStepShare: scaling.outStepPercent / 100,
+    targetConnections,
     ackP95MsMax: scaling.ackP95Ms,
-    pauseMs: scaling.pollMs,
+    tolerance: scaling.tolerancePercent / 100,
+    warmUpMs,
+    outWindowMs,
+    inWindowMs,
+    outStepBrokers,
+    outStepShare: scaling.outStepPercent / 100,
+    outPeriodMs,
+    inPeriodMs,
+    inAfterOutMs,
   };
+}
+
+/** The configuration as options of the `ClusterScaler` of `@mon/hostmgr`. */
+export function scalingOptionsOf(scaling: ScalingConfig): Readonly<Record<string, number>> {
+  const { everyMs, provisionTimeoutMs, drainTimeoutMs, attemptsMax, retryDelayMs, pollMs } = scaling;
+  const ofActions = { provisionTimeoutMs, drainTimeoutMs, attemptsMax, retryDelayMs, pauseMs: pollMs };
+  return { ...autoscalerOptionsOf(scaling), ...ofActions, everyMs };
 }
