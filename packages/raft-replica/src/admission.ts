@@ -15,6 +15,8 @@ export interface AdmissionDeps {
   readonly network: PeerNetwork;
   readonly signal: AbortSignal;
   readonly report: (error: RaftError) => void;
+  /** How long a replica waits for calls of an earlier cluster before it forms one alone. */
+  readonly listenMs: number;
 }
 
 const retryMs = 200;
@@ -28,7 +30,7 @@ const silentAttempts = 15;
  */
 export async function admit(
   own: Description,
-  { network, signal, report }: AdmissionDeps,
+  { network, signal, report, listenMs }: AdmissionDeps,
 ): Promise<Admission> {
   for (let attempt = 1; ; attempt++) {
     const found = await survey(network, own.join, signal);
@@ -36,8 +38,10 @@ export async function admit(
     let obstacle: RaftError | undefined;
     if (clusterId === undefined) {
       obstacle = obstacleToForming(own, found);
-      if (obstacle === undefined)
+      if (obstacle === undefined) {
+        if (found.replicas.length < 2) await assertNotCalled(own, network, listenMs, signal);
         return { clusterId: randomUUID(), founders: found.replicas.map(({ id }) => id) };
+      }
     } else {
       try {
         await requestChange(
@@ -56,6 +60,23 @@ export async function admit(
       report(new RaftError(obstacle.code, `${own.id} is waiting to join a cluster: ${obstacle.message}`));
     await delay(retryMs, undefined, { signal });
   }
+}
+
+/** A replica whose list names no other cannot ask whether it has lost its disk. But the members of its cluster would keep calling it. */
+async function assertNotCalled(
+  own: Description,
+  network: PeerNetwork,
+  listenMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let waitedMs = 0; waitedMs < listenMs && !network.hasRaftCalls; waitedMs += retryMs) {
+    await delay(retryMs, undefined, { signal });
+  }
+  if (!network.hasRaftCalls) return;
+  throw new RaftError(
+    "RAFT_WRONG_INCARNATION",
+    `a cluster has a member at ${own.address}, but this directory is empty. If its disk is lost, call remove("${own.id}") on another replica, and put that one into join`,
+  );
 }
 
 function clusterOf(replicas: readonly Description[]): string | undefined {

@@ -166,7 +166,7 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
   }
 
   async #open(): Promise<void> {
-    const { advertise, directory, listen, machine } = this.#options;
+    const { advertise, directory, listen, machine, raft } = this.#options;
     assertUnused(machine);
     // The cluster is loaded first, because a replica that describes itself as new lets the others form another one.
     this.#clusterId = (await this.#storage.stable.load())?.identity.clusterId;
@@ -186,6 +186,8 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
       network: this.#network,
       signal: this.#abort.signal,
       report: this.#report,
+      // Members call at least once in a second and two election timeouts. None can know a port that was just chosen.
+      listenMs: listen.port === 0 && advertise === undefined ? 0 : 1_000 + 2 * raft.electionTimeoutMs,
     });
     await this.#start(admission);
     // The first commands must not be acknowledged by the disk of the founder alone.

@@ -23,6 +23,16 @@ it("forms one cluster from a common list, and refuses a member that has lost its
   expect(await (await at("a")).list()).toEqual(["x"]);
 });
 
+it("forms no second cluster alone while the members of the first one call it", async () => {
+  const { open, root } = await replicas();
+  const a = await open("a", { listen: (await freePorts(1))[0]! });
+  await open("b", { join: [a.address] });
+  await a.close();
+  await rm(`${root}/a`, { recursive: true });
+  const again = open("a", { listen: a.address, join: [a.address], raft: { electionTimeoutMs: 60_000 } });
+  await expect(again).rejects.toThrow(`a cluster has a member at ${a.address}`);
+});
+
 it("elects a leader that a member has never heard of", async () => {
   const { open } = await replicas();
   const a = await open("a");
