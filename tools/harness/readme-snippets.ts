@@ -13,9 +13,10 @@ export interface ReadmeSnippet {
   readonly prints: readonly string[];
 }
 
-/** The snippets of a package's README: its ```` ```ts ```` blocks, in order. */
+/** The snippets of a package's README: its ```` ```ts ```` blocks, in order, except those after a comment `<!-- not run: REASON -->`. */
 export async function readmeSnippets(packageRoot: string): Promise<ReadmeSnippet[]> {
-  return snippetsIn(await readFile(path.join(packageRoot, "README.md"), "utf8"));
+  const markdown = await readFile(path.join(packageRoot, "README.md"), "utf8");
+  return snippetsIn(markdown.replace(/^(<!-- not run: .*-->\n+```)ts$/gm, "$1"));
 }
 
 /** The snippets of a text in Markdown, in order. */

@@ -2,11 +2,11 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
+import { readmeSnippets } from "../../../tools/harness/readme-snippets.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const readme = readFileSync(`${root}/README.md`, "utf8");
-/** The first snippet is the example kv-raft, which the pack test runs. */
-const snippets = [...readme.matchAll(/^```ts\n(.*?)^```$/gms)].map((match) => match[1]!).slice(1);
+const snippets = (await readmeSnippets(root)).map(({ code }) => code);
 
 describe("the README", () => {
   it("has a cluster in under 60 lines", () => {
