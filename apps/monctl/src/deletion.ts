@@ -81,6 +81,8 @@ function withUnknownOutcome(error: MonctlError): MonctlError {
   const { code, message, details, facts, cause } = error;
   if (code !== "MONCTL_UNREACHABLE" && code !== "MONCTL_TIMEOUT" && code !== "MONCTL_NOT_LEADER")
     return error;
+  // A broker says so if it has refused the delete before it began.
+  if (message.includes("nothing was deleted")) return error;
   const hint = "the delete may have been applied; check with --dry-run before you repeat it";
   return new MonctlError(code, message, { hint, details, facts, cause });
 }

@@ -4,10 +4,10 @@ import type { Context } from "../src/context.ts";
 import { deleteSamples } from "../src/deletion.ts";
 
 /** Deletes through a broker that answers the preview, and fails the delete itself. */
-function deleteFailingWith(code: Code): Promise<unknown> {
+function deleteFailingWith(code: Code, message = "failed"): Promise<unknown> {
   const admin = {
     async *deleteSeries({ dryRun = false }) {
-      if (!dryRun) throw new ConnectError("failed", code);
+      if (!dryRun) throw new ConnectError(message, code);
       yield { preview: { series: 1n, samples: 1n, missing: [], examples: [] } };
     },
   };
@@ -26,6 +26,11 @@ it.each([
 ])("says that a delete may have been applied when it ends with code %i", async (code, exitCode) => {
   const hint = expect.stringContaining("may have been applied");
   await expect(deleteFailingWith(code)).rejects.toMatchObject({ exitCode, hint });
+});
+
+it("does not say so if the broker says that nothing was deleted", async () => {
+  const error = await deleteFailingWith(Code.Unavailable, "nothing was deleted, because…").catch((e) => e);
+  expect([error.exitCode, `${error.hint}`.includes("may have been applied")]).toEqual([5, false]);
 });
 
 it("does not say so of a delete that was refused", async () => {
