@@ -206,7 +206,7 @@ it.each(["reply", "stream"])(
     expect(missing).toEqual([]);
     working.delete("b");
     await collect(catalogue.series({}, complain));
-    expect(missing).toEqual(["a: no reply within 5000 ms", "b: no reply within 5000 ms"]);
+    expect(missing).toEqual(["b: no reply within 5000 ms", "a: no reply within 60000 ms"]);
   },
 );
 

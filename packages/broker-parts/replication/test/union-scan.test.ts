@@ -204,6 +204,8 @@ it("R23: waits for the long searches of members that are working, if the result 
   expect(missing).toEqual([]);
   expect(hosts).toHaveLength((await byHost()).length);
   working.delete("b");
+  expect((await scan()).missing).toEqual([]);
+  working.delete("a");
   expect((await scan()).missing).toEqual(["a: no reply within 5000 ms", "b: no reply within 5000 ms"]);
 });
 

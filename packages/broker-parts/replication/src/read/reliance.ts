@@ -28,6 +28,7 @@ export class Reliance {
   readonly #deps: RelianceDeps;
   readonly #read: ReliantRead;
   readonly #absentIds: Set<string>;
+  readonly #awaitedIds = new Set<string>();
 
   constructor(deps: RelianceDeps, read: ReliantRead) {
     this.#deps = deps;
@@ -35,12 +36,15 @@ export class Reliance {
     this.#absentIds = new Set(read.absentIds);
   }
 
-  /** Calls a member. It gives up at the timeout, unless the member is working and the result would be incomplete without it. */
+  /**
+   * Calls a member. It gives up at the timeout, unless the member is working and those that have replied do not suffice. While others are
+   * still awaited, giving up would save no time, and any further failure would make the result incomplete.
+   */
   async call<Value>(nodeId: string, call: () => Promise<Value>): Promise<Value> {
     const { clock, isWorking, timedOut } = this.#deps;
     const { holders, timeoutMs, signal } = this.#read;
     const keepsWaiting = (waitedMs: number): boolean =>
-      mayBeIncomplete(holders, [...this.#absentIds, nodeId]) &&
+      mayBeIncomplete(holders, [...this.#absentIds, ...this.#awaitedIds]) &&
       waitedMs < workMsMax &&
       !signal?.aborted &&
       isWorking?.(nodeId) === true;
@@ -49,11 +53,14 @@ export class Reliance {
       this.#absentIds.add(nodeId);
       timedOut?.(nodeId);
     };
+    this.#awaitedIds.add(nodeId);
     try {
       return await callWithin(clock, timeoutMs, call, giveUp, keepsWaiting);
     } catch (error) {
       this.#absentIds.add(nodeId);
       throw error;
+    } finally {
+      this.#awaitedIds.delete(nodeId);
     }
   }
 }
