@@ -12,6 +12,7 @@ import {
   type RedisServerOptions,
 } from "../../../tools/harness/redis/redis-server.ts";
 import { until } from "../../../tools/harness/until.ts";
+import { checkServers } from "../src/check-servers.ts";
 import type { ServersOptions } from "../src/options.ts";
 import { warningsOf } from "../src/servers/facts.ts";
 import { assertMode, infoFrom } from "../src/servers/inspection.ts";
@@ -175,7 +176,10 @@ test("TLS: a certificate that is trusted, one that is not, and a server that ask
   const { ca: _, ...untrusting } = tls;
   for (const [wrong, message] of [
     [untrusting, /certificate/],
-    [{ ...tls, servername: "elsewhere" }, /does not match/],
+    [
+      { ...tls, servername: "elsewhere" },
+      /is for DNS:localhost.* does not match elsewhere: set store.redis.tls.servername/,
+    ],
     [{ ca: tls.ca }, /certificate|closed|ended|ECONNRESET/i],
     [
       { ca: tls.ca, cert: stranger.certificate, key: stranger.key },
@@ -186,6 +190,11 @@ test("TLS: a certificate that is trusted, one that is not, and a server that ask
     expect(error).toMatchObject({ code: "STORE_UNAVAILABLE", fault: "disconnected" });
     expect((error as Error).message).toMatch(message);
   }
+  for (const wrong of [untrusting, { ...tls, servername: "elsewhere" }])
+    await expect(checkServers({ url, tls: wrong }, { prefix: "monitor" })).rejects.toMatchObject({
+      code: "STORE_UNUSABLE",
+    });
+  expect(await checkServers({ url, tls }, { prefix: "monitor", acceptsLoss: true })).toEqual([]);
   const plain = openServers({ url: `redis://127.0.0.1:${port}`, connectTimeoutMs: 1000 });
   await expect(plain).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
 });
@@ -220,6 +229,15 @@ test("TLS: sentinels and nodes of a cluster are spoken to as their servers are",
     expect(servers.primaries()).toMatchObject([{ name: `127.0.0.1:${port}` }]);
     await persist(servers, "a", ["SET x:{a} 1"]);
   }
+  // The configured address matches the certificate, and the announced one does not.
+  await admin(node, "CONFIG", "SET", "cluster-announce-ip", "127.0.0.2", "bind", "127.0.0.1 127.0.0.2");
+  for (const layout of ["packed", "plain"] as const)
+    await expect(
+      checkServers({ cluster: [`127.0.0.1:${nodePort}`], tls }, { layout, prefix: "monitor" }),
+    ).rejects.toMatchObject({
+      code: "STORE_UNUSABLE",
+      message: expect.stringContaining("does not match 127.0.0.2"),
+    });
 });
 
 test("over TLS the name of the host is said, for what stands before servers may go by it", async () => {

@@ -282,7 +282,9 @@ test("after a planned failover of the source, both layouts refuse a half-moved s
   ]);
   for (const one of [packed, plain]) {
     await expect(one.checkForLosses()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
-    await until("the warning", async () => interruptionOf(tag).test(String((await one.stats()).warnings)));
+    await until("the outage", async () =>
+      interruptionOf(tag).test(String((await one.stats()).unavailableShards)),
+    );
   }
   await until("a write to another slot", async () => (await packed.write([next]))[0]!.status === "stored");
   expect(await admin(successor, "CLUSTER", "COUNTKEYSINSLOT", String(slotOf(tag)))).toBe(0);

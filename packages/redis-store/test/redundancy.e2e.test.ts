@@ -82,27 +82,32 @@ test("names each replica that could not take over, and the refusal of one that h
   for (const server of servers) await admin(server, "ACL", "SETUSER", "mon", "on", ">secret", "~*", "+@all");
   const expectStats = await openLayouts(deployment, { username: "mon", password: "secret" });
   await admin(spare, "CONFIG", "SET", "replica-priority", "0");
-  for (const [change, undo, warning] of [
+  const noneLeft = one(/no usable replica left/);
+  for (const [change, undo, warnings] of [
     [
       "CONFIG SET replica-priority 0",
       "CONFIG SET replica-priority 100",
-      /no replica in sync that can be promoted/,
+      one(/no replica in sync that can be promoted/),
     ],
     [
       "CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru",
       "CONFIG SET maxmemory 0",
-      /has maxmemory-policy allkeys-lru/,
+      one(/has maxmemory-policy allkeys-lru/),
     ],
-    ["ACL SETUSER mon resetkeys ~other:*", "ACL SETUSER mon ~*", /refuses the broker \(NOPERM/],
+    [
+      "ACL SETUSER mon resetkeys ~other:*",
+      "ACL SETUSER mon ~*",
+      [...noneLeft, ...one(/refuses the broker \(NOPERM/)],
+    ],
   ] as const) {
     await admin(replica, ...(change.split(" ") as [string]));
-    await expectStats({ redundancyWarnings: one(warning) });
+    await expectStats({ redundancyWarnings: warnings });
     await admin(replica, ...(undo.split(" ") as [string]));
     await expectStats({ redundancyWarnings: [] });
   }
   await admin(replica, "ACL", "DELUSER", "mon");
   await expectStats({
-    redundancyWarnings: one(new RegExp(`:${replica.port} refuses the broker \\(WRONGPASS`)),
+    redundancyWarnings: [...noneLeft, ...one(new RegExp(`:${replica.port} refuses the broker \\(WRONGPASS`))],
   });
   await admin(spare, "SHUTDOWN", "NOSAVE").catch(() => {});
   // The former primary would otherwise go on taking the stores' marks, which the failover then loses.

@@ -54,6 +54,35 @@ test.each<[ServersStatus["deployment"], Setup, string[]]>([
     { replicas: 1, successors: [{ name: "a" }, { name: "b", refusal: "ECONNREFUSED", isUnreachable: true }] },
     [],
   ],
+  [
+    "sentinel",
+    {
+      successors: [
+        { name: "a", refusal: "WRONGPASS" },
+        { name: "b", neverPromotedBy: "replica-priority 0" },
+      ],
+    },
+    [
+      "no usable replica left for a failover: writes stop if it fails; make a usable, or change replica-priority 0 on b",
+      "a refuses the broker",
+    ],
+  ],
+  [
+    "sentinel",
+    {
+      successors: [
+        { name: "a" },
+        { name: "b" },
+        { name: "c", refusal: "ENOTFOUND", isUnreachable: true, isAlias: true },
+      ],
+    },
+    ["cannot connect to the replica c"],
+  ],
+  [
+    "sentinel",
+    { replicas: 1, successors: [{ name: "a" }, { name: "b", refusal: "expired", hasBadCertificate: true }] },
+    ["cannot connect to the replica b (expired)"],
+  ],
   ["standalone", { replicas: 0 }, []],
   ["standalone", { replicas: 1, copies: 2 }, ["the minimum for 2 copies:"]],
 ])("%s with %j warns of %j", (deployment, setup, expected) => {

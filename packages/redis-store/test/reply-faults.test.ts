@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { faultOf, redirectionOf, stateErrorIn } from "../src/servers/reply-faults.ts";
+import { describeReply, faultOf, redirectionOf, stateErrorIn } from "../src/servers/reply-faults.ts";
 import { ReplyError } from "../src/wire/reply.ts";
 
 test("an error about the server's state is found among other replies", () => {
@@ -19,6 +19,19 @@ test("before Redis 7 an error within a script is quoted in another", () => {
     faultOf(new ReplyError("ERR Error running script (call to f_2fd): @user_script:1: wrong")),
   ).toBeUndefined();
   expect(faultOf(new ReplyError("ERR value is not an integer or out of range"))).toBeUndefined();
+});
+
+test("a refusal within a script is described without the script's position", () => {
+  const text = (reply: string): string => describeReply(new ReplyError(reply));
+  expect(text("NOREPLICAS Not enough good replicas to write. script: 930fae, on @user_script:21.")).toMatch(
+    /than min-replicas-to-write requires \(NOREPLICAS\)$/,
+  );
+  expect(text("OOM command not allowed. script: 930fae, on @user_script:2.")).toBe(
+    "OOM command not allowed.",
+  );
+  expect(text("ERR Error running script (call to f_2fd): @user_script:1: @user_script: 1: -OOM full")).toBe(
+    "OOM full",
+  );
 });
 
 test("redirections name a slot and a server, the asked host when they leave it out", () => {

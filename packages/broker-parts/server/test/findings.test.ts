@@ -83,6 +83,11 @@ describe("findings", () => {
       ],
     ],
     [
+      "a slot that is refused",
+      { store: { damage: [], unavailableShards: ["the move of slot 1 was interrupted"] } },
+      ["critical: the move of slot 1 was interrupted: the reports of some hosts are refused"],
+    ],
+    [
       "a shard that writes avoid",
       { store: { damage: [], unavailableShards: ["a is down"], avoidsUnavailableShards: true } },
       ["critical: a is down: reports go to the other shards, and queries that need this one may fail"],

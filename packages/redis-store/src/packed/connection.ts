@@ -8,7 +8,6 @@ import { needsMigration } from "../migration/preconditions.ts";
 import { resolveServersOptions, type ServersOptions } from "../options.ts";
 import * as queueScripts from "../queue/queue-scripts.ts";
 import { ReportQueue, type ReportQueueOptions } from "../queue/report-queue.ts";
-import { addedCommands, countKeys } from "../servers/permission-check.ts";
 import { openServers } from "../servers/redis-servers.ts";
 import { assertAllowed } from "../servers/required-commands.ts";
 import type { Script } from "../servers/script.ts";
@@ -75,14 +74,9 @@ export async function connect(deps: ConnectionDeps, owner: ConnectionOwner): Pro
   );
   const { guard } = watch;
   try {
-    const ofCluster = servers.deployment === "cluster" ? [countKeys] : [];
     await Promise.all([
       guard.look(),
-      ...servers
-        .primaries()
-        .map((one) =>
-          assertAllowed(texts, one, [...addedCommands(`${keys.probe(one.tag)}:none`), ...ofCluster]),
-        ),
+      ...servers.primaries().map((one) => assertAllowed({ servers: texts, keys }, one, resolved)),
     ]);
     const commands = new BinaryCommands(servers, guard.copies, () => void guard.look());
     const stateKey = `${keys.prefix}:migration:{${manifestTag}}`;

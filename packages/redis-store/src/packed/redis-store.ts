@@ -541,11 +541,14 @@ export class RedisStore extends RedisEngineStore implements CompleteStore {
       ...own,
       bytes: ofServers.bytes,
       damage: [...ofServers.damage, ...own.damage, ...migration.losses.map(({ reason }) => reason)],
-      warnings: [...strandedSlots.values(), ...warnings, ...(own.warnings ?? [])],
+      warnings: [...warnings, ...(own.warnings ?? [])],
       ...(notice !== undefined && { migration: notice }),
       redundancyWarnings,
       ...(unavailable === undefined
-        ? { unavailableShards: ofServers.unavailableShards ?? [], avoidsUnavailableShards: true }
+        ? {
+            unavailableShards: [...(ofServers.unavailableShards ?? []), ...strandedSlots.values()],
+            avoidsUnavailableShards: true,
+          }
         : { unavailable: ofServers.unavailable ?? unavailable }),
     };
   }

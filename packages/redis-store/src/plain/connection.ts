@@ -2,7 +2,7 @@ import { backoffMs } from "@mon/base/internal";
 import { Cluster, type Redis } from "ioredis";
 import type { ResolvedServersOptions } from "../options.ts";
 import { demotedReason, infoFrom, isReplica, replicaProblem } from "../servers/inspection.ts";
-import { faultOf } from "../servers/reply-faults.ts";
+import { describeReply, faultOf } from "../servers/reply-faults.ts";
 import { waitRemedy } from "../servers/required-commands.ts";
 import { areKeyless, type Command } from "../servers/server-commands.ts";
 import { ServerError, type ServerFault } from "../servers/server-error.ts";
@@ -44,6 +44,7 @@ export class Connection {
   readonly #purpose: ServerUse["purpose"];
   readonly #stranded: StrandedSlots;
   readonly #onChanged: () => void;
+  readonly #explain: (error: ServerError) => ServerError;
   readonly #client: Redis | Cluster;
   readonly #pipelines: PipelineRunner;
   #nodes: readonly Node[] = [];
@@ -54,13 +55,18 @@ export class Connection {
   /** The reason for which the socket is about to close. */
   #lastError: string | undefined;
 
-  /** @param onChanged - called when a socket has opened or closed, or a primary has changed */
+  /**
+   * @param onChanged - called when a socket has opened or closed, or a primary has changed
+   * @param explain - returns the error to report for a failure, which may be that of a primary that has been replaced
+   */
   constructor(
     options: ResolvedServersOptions,
     purpose: ServerUse["purpose"],
     stranded: StrandedSlots,
     onChanged: () => void,
+    explain: (error: ServerError) => ServerError,
   ) {
+    this.#explain = explain;
     this.#stranded = stranded;
     this.#options = options;
     this.#purpose = purpose;
@@ -152,9 +158,11 @@ export class Connection {
       use.refused++;
       throw isCongested
         ? unavailable("congested", `redis at ${primary.name} has ${use.inFlightBytes} bytes in flight`)
-        : unavailable(
-            "disconnected",
-            `redis at ${primary.name} is not connected: ${use.failure ?? closedReason}`,
+        : this.#explain(
+            unavailable(
+              "disconnected",
+              `redis at ${primary.name} is not connected: ${use.failure ?? closedReason}`,
+            ),
           );
     }
     use.inFlightBytes += bytes;
@@ -169,7 +177,7 @@ export class Connection {
       if (node.checked !== undefined && !areKeyless(commands)) await admit(primary.address);
       return await this.#pipelines.run(redis, primary.name, commands, { ...options, admit, moves });
     } catch (error) {
-      throw error instanceof ServerError ? error : this.#failed(node, error);
+      throw error instanceof ServerError ? error : this.#explain(this.#failed(node, error));
     } finally {
       use.inFlightBytes -= bytes;
     }
@@ -223,7 +231,8 @@ export class Connection {
       return unavailable("too-few-copies", `redis at ${primary.name}: ${error.message}`);
     const fault = isReply ? (known?.fault ?? "unexpected") : "cut";
     const reason = isReply
-      ? error.message + (/\bwait\b/i.test(error.message) ? waitRemedy(error.message) : "")
+      ? describeReply(new ReplyError(error.message)) +
+        (/\bwait\b/i.test(error.message) ? waitRemedy(error.message) : "")
       : (use.failure ?? closedReason);
     return unavailable(fault, `redis at ${primary.name}: ${reason}`, known?.retryDelayMs);
   }

@@ -6,6 +6,7 @@ import type { ServerFacts } from "../servers/facts.ts";
 import { readPrimaryFacts } from "../servers/primary-facts.ts";
 import type { Command, ServerCommands } from "../servers/server-commands.ts";
 import type { CallOptions, Primary, ServersEvents, ServersStatus, ServerUse } from "../servers/servers.ts";
+import { slotOf } from "../servers/slot.ts";
 import { StrandedSlots } from "../servers/stranded-slots.ts";
 import type { Shard, Topology } from "../servers/topology.ts";
 import { keeperTimes, TopologyKeeper } from "../servers/topology-keeper.ts";
@@ -107,6 +108,11 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     return (await unlessAborted(this.#run(this.reads, tag, commands), signal)).replies;
   }
 
+  /** Whether the keys of a host may be on several primaries now, so that the commands of a pipeline can take effect in any order. */
+  isSplit(hostId: string): boolean {
+    return this.spreadsHosts || (this.#stranded.hasMoves && this.#stranded.isMoving(slotOf(hostId)));
+  }
+
   /** Like `send`, but waits until `copies` servers have each write. */
   write(tag: string, commands: readonly Command[], copies: Copies): Promise<PipelineResult> {
     return this.#run(this.writes, tag, commands, { copies });
@@ -163,9 +169,15 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
   }
 
   #createConnections(): Connections {
-    const reads = new Connection(this.#options, "read", this.#stranded, () => this.#changed());
-    const writes = new Connection(this.#options, "write", this.#stranded, () => this.#changed());
-    return { writes, reads };
+    const create = (purpose: ServerUse["purpose"]): Connection =>
+      new Connection(
+        this.#options,
+        purpose,
+        this.#stranded,
+        () => this.#changed(),
+        (error) => this.#keeper?.explain(error) ?? error,
+      );
+    return { reads: create("read"), writes: create("write") };
   }
 
   #follow({ shards }: Topology): void {

@@ -393,8 +393,16 @@ export class PlainRedisStore extends BaseStore implements CompleteStore {
     const counted = Promise.race([this.#counter.refresh(), delay(countMsMax, undefined, { ref: false })]);
     const [ofServers, health] = await Promise.all([this.#watch.stats(), this.#watch.health(), counted]);
     const assessment = assessServers(this.servers, health, this.#context.options.copies);
-    const warnings = [...this.servers.strandedSlots.values(), ...assessment.warnings];
-    return { ...this.#counter.counts, ...ofServers, ...assessment, warnings, conflicts: this.#conflicts };
+    const { unavailableShards } = ofServers;
+    return {
+      ...this.#counter.counts,
+      ...ofServers,
+      ...assessment,
+      ...(unavailableShards && {
+        unavailableShards: [...new Set([...unavailableShards, ...this.servers.strandedSlots.values()])],
+      }),
+      conflicts: this.#conflicts,
+    };
   }
 
   /**

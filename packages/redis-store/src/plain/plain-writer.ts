@@ -146,7 +146,7 @@ export class PlainWriter {
   /** Writes the data keys before the index, because readers take an index entry without its key for a loss. */
   async #run(hostId: string, data: readonly Command[], ofHost: readonly Command[]): Promise<PipelineResult> {
     const { servers, guard } = this.#context;
-    if (!servers.spreadsHosts) return await servers.write(hostId, [...data, ...ofHost], guard.copies);
+    if (!servers.isSplit(hostId)) return await servers.write(hostId, [...data, ...ofHost], guard.copies);
     const first = await servers.write(hostId, data, guard.copies);
     const second = await servers.write(hostId, ofHost, guard.copies);
     return { replies: [...first.replies, ...second.replies], copies: Math.min(first.copies, second.copies) };

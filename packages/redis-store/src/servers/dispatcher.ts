@@ -7,7 +7,7 @@ import { type Reply, ReplyError } from "../wire/reply.ts";
 import { copiesNeeded, copiesOn } from "./copies.ts";
 import { absentCode, guarded } from "./key-guard.ts";
 import type { Lane } from "./lane.ts";
-import { redirectionOf, type StateError, stateErrorIn } from "./reply-faults.ts";
+import { describeReply, redirectionOf, type StateError, stateErrorIn } from "./reply-faults.ts";
 import { waitRemedy } from "./required-commands.ts";
 import type { Script } from "./script.ts";
 import type { Command } from "./server-commands.ts";
@@ -29,6 +29,8 @@ export interface DispatcherDeps {
   readonly onMoved: (slot: number, address: ServerAddress) => void;
   /** Called when the known topology may be out of date. */
   readonly onStale: () => void;
+  /** Returns the error to report for a failure, which may be that of a primary that has been replaced. */
+  readonly explain: (error: ServerError) => ServerError;
   /** Called when a supposed primary replies that it is a replica. */
   readonly onDemoted: (server: ServerLinks) => void;
   /** Loads the Lua scripts into a server. */
@@ -98,6 +100,8 @@ export class Dispatcher {
       else group.indices.push(i);
     }
     await Promise.all(Array.from(groups.values(), (group) => this.#sendGroup(group, batches, outcomes)));
+    for (const [i, { error }] of outcomes.entries())
+      if (error !== undefined) outcomes[i] = { error: this.#deps.explain(error) };
     return outcomes;
   }
 
@@ -380,7 +384,7 @@ function commandsIn({ commands }: SlotBatch): Command[] {
 /** Returns the error for a command that the server refused because of its state. Other commands may have been executed. */
 function refusal(server: ServerLinks, { error, fault }: StateError, isInDoubt: boolean): ServerError {
   const facts = { fault: fault.fault, isRetryable: true, isInDoubt, retryDelayMs: fault.retryDelayMs };
-  return new ServerError("STORE_UNAVAILABLE", `redis at ${server.name}: ${error.message}`, facts);
+  return new ServerError("STORE_UNAVAILABLE", `redis at ${server.name}: ${describeReply(error)}`, facts);
 }
 
 /** Adds to an error that its slot is migrating. Redis leaves a slot in that state when a reshard is interrupted. */

@@ -39,6 +39,10 @@ export interface Successor {
   readonly refusal?: string | undefined;
   /** Whether the refusal is a failure to connect. */
   readonly isUnreachable?: boolean;
+  /** Whether the refusal is a failed check of a certificate, which also shows that the server is running. */
+  readonly hasBadCertificate?: boolean;
+  /** Whether this is a further address of another successor. */
+  readonly isAlias?: boolean;
   /** Its `maxmemory-policy`, if that evicts keys. */
   readonly evictsBy?: string | undefined;
 }

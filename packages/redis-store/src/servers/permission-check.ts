@@ -2,7 +2,7 @@ import type { Command } from "./server-commands.ts";
 import type { RedisLayout } from "./store-marks.ts";
 
 /** The commands of the packed layout that the manual's user for release 0.5.0 lacks. They do nothing to a missing key. */
-export function addedCommands(key: string): Command[] {
+function addedCommands(key: string): Command[] {
   return [
     ["GETRANGE", key, 0, 0],
     ["LSET", key, 0, ""],
@@ -12,7 +12,12 @@ export function addedCommands(key: string): Command[] {
 }
 
 /** In a cluster, the packed layout also needs this command, which finds the keys that an interrupted reshard has left behind. */
-export const countKeys: Command = ["CLUSTER", "COUNTKEYSINSLOT", 0];
+const countKeys: Command = ["CLUSTER", "COUNTKEYSINSLOT", 0];
+
+/** Returns all commands that the packed layout has added, in a form that changes nothing. @param key - a key that does not exist */
+export function addedProbes(key: string, isCluster: boolean): Command[] {
+  return [...addedCommands(key), ...(isCluster ? [countKeys] : [])];
+}
 
 /**
  * Returns a script that fails if the ACL forbids commands without which a layout cannot store a report, and names them. Servers before

@@ -26,8 +26,15 @@ export async function readPrimaryFacts(
   const { endpoint } = options;
   const own = await ask(address, "server", options, (redis) => factsOf(redis, address, now));
   if (endpoint.deployment === "standalone" || options.signal?.aborted) return own;
-  const { replicas = [] } = shards.find(({ primary }) => nameOf(primary) === own.name) ?? {};
-  const successors = await Promise.all(replicas.map((replica) => inspectSuccessor(replica, options, keys)));
+  const { replicas = [], replicaAliases = [] } =
+    shards.find(({ primary }) => nameOf(primary) === own.name) ?? {};
+  const successors = await Promise.all([
+    ...replicas.map((replica) => inspectSuccessor(replica, options, keys)),
+    ...replicaAliases.map(async (alias) => ({
+      ...(await inspectSuccessor(alias, options, keys)),
+      isAlias: true,
+    })),
+  ]);
   const facts = { ...own, successors };
   if (endpoint.deployment !== "sentinel" || options.signal?.aborted) return facts;
   const checks = endpoint.sentinels.map((sentinel) =>

@@ -117,6 +117,7 @@ class RedisServers implements Servers {
       scripts,
       onMoved: (slot: number, address: ServerAddress) => this.#move(slot, address),
       onStale: hint,
+      explain: (error: ServerError) => this.#keeper.explain(error),
       onDemoted: ({ name }: ServerLinks) => {
         // Reconnect, because an operator may have pointed the DNS name to a new primary while these links stay on the old one.
         if (this.deployment !== "standalone") return;

@@ -1,13 +1,10 @@
 import type { StoreStats } from "@mon/store";
-import { type ServerFacts, warningsOf } from "./facts.ts";
+import { type ServerFacts, type Successor, warningsOf } from "./facts.ts";
 import type { ServerHealth } from "./server-health.ts";
 import type { ServersStatus } from "./servers.ts";
 
 /** The facts of a primary that determine which failures it tolerates. */
-type PrimaryFacts = Pick<
-  ServerFacts,
-  "name" | "replicas" | "minReplicasToWrite" | "hasSentinelQuorum" | "successors"
->;
+type PrimaryFacts = Pick<ServerFacts, "name" | "replicas" | "minReplicasToWrite">;
 
 /** A majority of a cluster's primaries must vote for a promotion, and the failed one cannot. */
 const votersMin = 3;
@@ -68,7 +65,9 @@ function replicaRisks({ name, replicas, minReplicasToWrite = 0 }: PrimaryFacts, 
   ];
 }
 
-function failoverRisks({ name, replicas, hasSentinelQuorum, successors = [] }: PrimaryFacts): string[] {
+function failoverRisks(primary: ServerFacts): string[] {
+  const { name, replicas, hasSentinelQuorum } = primary;
+  const successors = distinctSuccessors(primary);
   if (replicas === 0)
     return [`redis at ${name} has no replica in sync: writes stop if it fails; start or add a replica`];
   const barred = successors.filter(({ neverPromotedBy }) => neverPromotedBy !== undefined);
@@ -76,6 +75,16 @@ function failoverRisks({ name, replicas, hasSentinelQuorum, successors = [] }: P
     return [
       `redis at ${name} has no replica in sync that can be promoted: writes stop if it fails; add a replica, or change ${barred[0]!.neverPromotedBy} on ${barred[0]!.name}`,
     ];
+  const refusing = successors.filter((one) => one.refusal !== undefined && isCertain(one, primary));
+  if (barred.length + refusing.length >= Math.max(replicas, successors.length)) {
+    const remedies = [
+      ...refusing.map((one) => `make ${one.name} usable`),
+      ...barred.map((one) => `change ${one.neverPromotedBy} on ${one.name}`),
+    ];
+    return [
+      `redis at ${name} has no usable replica left for a failover: writes stop if it fails; ${remedies.join(", or ")}`,
+    ];
+  }
   if (hasSentinelQuorum === false)
     return [
       `redis at ${name} has too few reachable sentinels for a failover: writes stop if it fails; start or add sentinels`,
@@ -83,16 +92,22 @@ function failoverRisks({ name, replicas, hasSentinelQuorum, successors = [] }: P
   return [];
 }
 
+function distinctSuccessors({ successors = [] }: ServerFacts): Successor[] {
+  return successors.filter(({ isAlias }) => !isAlias);
+}
+
+/** A replica that has just failed is listed for a while, and those of a managed service may be in a network of their own. */
+function isCertain({ isUnreachable }: Successor, primary: ServerFacts): boolean {
+  return !isUnreachable || (distinctSuccessors(primary).length <= primary.replicas && !mayBeManaged(primary));
+}
+
 /** Describes the replicas that would not take the store's writes once they are promoted. */
 function successorRisks(primary: ServerFacts): string[] {
-  const { replicas, successors = [] } = primary;
-  // A replica that has just failed is listed for a while, and those of a managed service may be in a network of their own.
-  const shouldRespond = successors.length <= replicas && !mayBeManaged(primary);
-  return successors.flatMap(({ name, refusal, isUnreachable, evictsBy }) => {
-    if (isUnreachable === true)
-      return shouldRespond
-        ? `the broker cannot connect to the replica ${name} (${refusal}): writes stop after a failover to it; make it reachable at that address`
-        : [];
+  const successors = (primary.successors ?? []).filter((one) => isCertain(one, primary));
+  return successors.flatMap(({ name, refusal, isUnreachable, hasBadCertificate, evictsBy }) => {
+    const cannotConnect = `the broker cannot connect to the replica ${name} (${refusal}): writes stop after a failover to it`;
+    if (hasBadCertificate === true) return cannotConnect;
+    if (isUnreachable === true) return `${cannotConnect}; make it reachable at that address`;
     if (refusal !== undefined)
       return `the replica ${name} refuses the broker (${refusal}): writes stop after a failover to it; give it the Redis user of the primary, and save that user`;
     if (evictsBy === undefined) return [];

@@ -73,6 +73,15 @@ export function faultOf(error: ReplyError): ReplyFault | undefined {
   return quoted === undefined ? undefined : faults.get(quoted);
 }
 
+/** Returns the text of an error reply for users. It omits the script and the line at which the server has refused a command. */
+export function describeReply(error: ReplyError): string {
+  const fault = faultOf(error)?.fault;
+  if (fault === undefined) return error.message;
+  if (fault === "too-few-replicas")
+    return "it refuses writes, because fewer replicas are in sync than min-replicas-to-write requires (NOREPLICAS)";
+  return error.message.replace(/^ERR Error running script .*?: -?(?=[A-Z]+ )| script: \w+, on @\S+$/, "");
+}
+
 /** An error reply that is about the server's state. */
 export interface StateError {
   readonly error: ReplyError;

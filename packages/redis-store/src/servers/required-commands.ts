@@ -1,5 +1,7 @@
+import type { ResolvedServersOptions } from "../options.ts";
+import { defaultUser } from "../wire/link.ts";
 import { type Copies, copiesOn } from "./copies.ts";
-import { permissionCheck } from "./permission-check.ts";
+import { addedProbes, permissionCheck } from "./permission-check.ts";
 import { Script } from "./script.ts";
 import type { Command, ServerCommands } from "./server-commands.ts";
 import { ServerError } from "./server-error.ts";
@@ -34,16 +36,16 @@ const blocked =
 const allowWait = "writes wait for replicas with it, so allow it or set store.redis.copies to 1";
 
 /**
- * Checks that a primary runs some commands, which a user that was created for an earlier release may lack.
+ * Checks that a primary runs the commands of the packed layout that a user of an earlier release may lack. It changes nothing.
  *
- * @param probes - commands that change nothing
  * @throws {ServerError} STORE_UNUSABLE, which names all blocked commands
  */
 export async function assertAllowed(
-  servers: ServerCommands,
+  { servers, keys }: Pick<ProbedStore, "servers" | "keys">,
   { name: server, tag }: Pick<Primary, "name" | "tag">,
-  probes: readonly Command[],
+  { endpoint, username = defaultUser }: Pick<ResolvedServersOptions, "endpoint" | "username">,
 ): Promise<void> {
+  const probes = addedProbes(`${keys.probe(tag)}:none`, endpoint.deployment === "cluster");
   const outcomes = await Promise.allSettled(probes.map((probe) => servers.read(tag, [probe])));
   const names = probes.flatMap(([command, subcommand], i) => {
     const outcome = outcomes[i]!;
@@ -51,10 +53,11 @@ export async function assertAllowed(
     return outcome.status === "rejected" && isBlocked(outcome.reason) ? name : [];
   });
   if (names.length === 0) return;
-  const rules = names.map((name) => `+${name.toLowerCase()}`).join(" ");
+  // The quotes keep a shell from taking the bar for a pipe.
+  const rules = names.map((name) => `+${name.toLowerCase()}`.replace(/.*\|.*/, "'$&'")).join(" ");
   throw new ServerError(
     "STORE_UNUSABLE",
-    `redis at ${server} refuses ${names.join(", ")}, which the packed layout requires: on every server, run ACL SETUSER with the user's name and ${rules}, and save the user`,
+    `redis at ${server} refuses ${names.join(", ")}, which the packed layout requires: on every server, run ACL SETUSER ${username} ${rules}, and save the user`,
     { fault: "not-permitted", isRetryable: false, isInDoubt: false },
   );
 }

@@ -1,4 +1,5 @@
 import type { Redis } from "ioredis";
+import { isCertificateError } from "../wire/certificate-error.ts";
 import type { ServerAddress } from "../wire/link.ts";
 import { ask, type Connection } from "./administration.ts";
 import type { Successor } from "./facts.ts";
@@ -27,7 +28,7 @@ export function inspectSuccessor(
     (error: ServerError) => ({
       name,
       refusal: error.message.replace(`redis at ${name}: `, ""),
-      isUnreachable: error.isRetryable,
+      ...(isCertificateError(error) ? { hasBadCertificate: true } : { isUnreachable: error.isRetryable }),
     }),
   );
 }

@@ -1,11 +1,23 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { ServerError } from "./server-error.ts";
+import { ServerError, type ServerFault } from "./server-error.ts";
 import { nameOf } from "./server-links.ts";
 import type { Topology } from "./topology.ts";
 import type { TopologySource } from "./topology-source.ts";
+import { UnusablePrimary } from "./unusable-primary.ts";
 
 /** The usual times, besides the interval of the periodic refresh. Sentinels and cluster nodes gossip only every second or two. */
 export const keeperTimes = { hintGapMs: 200, answerTimeoutMs: 1_000, steadyMs: 5_000 } as const;
+
+/** The ways in which a primary fails once it has been replaced. */
+const signsOfReplacement: ReadonlySet<ServerFault> = new Set([
+  "disconnected",
+  "broken-circuit",
+  "cut",
+  "read-only",
+  "busy",
+  "too-few-replicas",
+  "too-few-copies",
+]);
 
 export interface TopologyKeeperOptions {
   /** The interval of the periodic refresh. */
@@ -27,8 +39,6 @@ export interface TopologyKeeperOptions {
  * primaries, or one of those that it omits has become a replica or is unreachable.
  */
 export class TopologyKeeper {
-  /** Why the last refresh has failed, if an operator has to act. */
-  refusal: string | undefined;
   readonly #source: TopologySource;
   readonly #options: TopologyKeeperOptions;
   readonly #onTopology: (topology: Topology) => void;
@@ -39,6 +49,8 @@ export class TopologyKeeper {
   #isClosed = false;
   #askedAtMs = Number.NEGATIVE_INFINITY;
   #topology: Topology | undefined;
+  /** Why the last refresh has failed. */
+  #failure: ServerError | undefined;
   /** The lower epoch that responses currently report, and when it was first seen. */
   #lower: { readonly epoch: number; readonly sinceMs: number } | undefined;
 
@@ -62,6 +74,29 @@ export class TopologyKeeper {
     this.#take(await this.#source.discover());
     this.#isAsking = false;
     this.#schedule(this.#isHinted ? this.#options.hintGapMs : this.#options.refreshIntervalMs);
+  }
+
+  /** Why the last refresh has failed, if an operator has to act. */
+  get refusal(): string | undefined {
+    return (
+      this.#successorRefusal ?? (this.#failure?.isRetryable === false ? this.#failure.message : undefined)
+    );
+  }
+
+  /** Gives the error of a former primary the reason why the new one is not used. Other errors are returned as they are. */
+  explain(error: ServerError): ServerError {
+    const refusal = this.#successorRefusal;
+    if (refusal === undefined || !signsOfReplacement.has(error.fault)) return error;
+    return new ServerError(error.code, refusal, error, { cause: error });
+  }
+
+  get #successorRefusal(): string | undefined {
+    const failure = this.#failure;
+    if (!(failure instanceof UnusablePrimary) || this.#topology === undefined) return undefined;
+    const { epoch, shards } = this.#topology;
+    if (failure.epoch < epoch || shards.some(({ primary }) => nameOf(primary) === failure.primary))
+      return undefined;
+    return `the sentinels name a new primary that cannot be used: ${failure.message}`;
   }
 
   /** Requests an early refresh, because the topology may have changed. */
@@ -101,15 +136,14 @@ export class TopologyKeeper {
   async #discover(): Promise<boolean> {
     try {
       const topology = await this.#source.discover();
-      this.refusal = undefined;
+      this.#failure = undefined;
       const isOld = this.#topology !== undefined && topology.epoch < this.#topology.epoch;
       if ((!isOld || (await this.#haveEpochsRestarted(topology))) && !this.#isClosed) this.#take(topology);
       return true;
     } catch (error) {
       // If no server responds, callers notice that on their own links.
-      const { isRetryable, message } = error as ServerError;
-      this.refusal = isRetryable ? undefined : message;
-      return !isRetryable;
+      this.#failure = error as ServerError;
+      return !this.#failure.isRetryable;
     }
   }
 

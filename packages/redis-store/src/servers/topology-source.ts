@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Endpoint, ResolvedServersOptions } from "../options.ts";
+import { isCertificateError } from "../wire/certificate-error.ts";
 import type { ServerAddress } from "../wire/link.ts";
 import { ask, type Connection, SentinelWatch } from "./administration.ts";
 import {
@@ -13,6 +14,7 @@ import {
 import { ServerError } from "./server-error.ts";
 import { nameOf } from "./server-links.ts";
 import { hostsFromSlots, shardsFromNodes, singleShard, type Topology } from "./topology.ts";
+import { UnusablePrimary } from "./unusable-primary.ts";
 
 type Options = ResolvedServersOptions & Pick<Connection, "signal">;
 
@@ -104,22 +106,51 @@ async function sentinelTopology(
     );
     return [{ host, port: Number(port) }, recordFrom(state), others.map(recordFrom), hasQuorum] as const;
   });
-  // Verify the role with the server itself, because the sentinels' view may lag behind it.
+  const epoch = Number(master["config-epoch"] ?? 0);
+  const runId = await verifyPrimary(primary, sentinel, options).catch((error: ServerError) => {
+    throw new UnusablePrimary(nameOf(primary), epoch, error);
+  });
+  const others = replicas.filter(
+    (one) => nameOf(addressFrom(one)) !== nameOf(primary) && !(runId && one.runid === runId),
+  );
+  const { online, ...rest } = distinctReplicas(others);
+  return singleShard(primary, online, { epoch, isAgreed }, rest);
+}
+
+/** Asks the server itself for its role, because the sentinels' view may lag behind it. Returns its run id. */
+async function verifyPrimary(
+  primary: ServerAddress,
+  sentinel: ServerAddress,
+  options: Options,
+): Promise<string | undefined> {
   const info = await ask(primary, "server", options, async (redis) => infoFrom(await redis.info()));
   assertMode(primary, info, "standalone");
-  if (isReplica(info)) {
-    const facts = { fault: "unserved", isRetryable: true, isInDoubt: false, retryDelayMs: 500 } as const;
-    throw new ServerError(
-      "STORE_UNAVAILABLE",
-      `redis at ${nameOf(primary)}: it is a replica, and sentinel ${nameOf(sentinel)} names it as the primary`,
-      facts,
-    );
+  if (!isReplica(info)) return info.get("run_id");
+  const facts = { fault: "unserved", isRetryable: true, isInDoubt: false, retryDelayMs: 500 } as const;
+  throw new ServerError(
+    "STORE_UNAVAILABLE",
+    `redis at ${nameOf(primary)}: it is a replica, and sentinel ${nameOf(sentinel)} names it as the primary`,
+    facts,
+  );
+}
+
+/**
+ * Sorts the entries of SENTINEL REPLICAS. A sentinel lists a server once for each address by which it has heard of it, so entries
+ * with the same run id are one server. An entry that the sentinel has never reached has no run id, and counts as a server of its own.
+ */
+function distinctReplicas(
+  entries: readonly Record<string, string>[],
+): Record<"online" | "absentReplicas" | "replicaAliases", ServerAddress[]> {
+  const online: ServerAddress[] = [];
+  const absentReplicas: ServerAddress[] = [];
+  const replicaAliases: ServerAddress[] = [];
+  for (const same of Map.groupBy(entries, (one) => one.runid || one).values()) {
+    const [first, ...further] = same.filter(({ flags = "" }) => !/down|disconnected/.test(flags));
+    if (first !== undefined) online.push(addressFrom(first));
+    else if (same.some((one) => one["slave-priority"] !== "0")) absentReplicas.push(addressFrom(same[0]!));
+    replicaAliases.push(...further.map(addressFrom));
   }
-  const others = replicas.filter((one) => nameOf(addressFrom(one)) !== nameOf(primary));
-  const online = others.filter(({ flags = "" }) => !/down|disconnected/.test(flags));
-  const absent = others.filter((one) => !online.includes(one) && one["slave-priority"] !== "0");
-  const epoch = Number(master["config-epoch"] ?? 0);
-  return singleShard(primary, online.map(addressFrom), { epoch, isAgreed }, absent.map(addressFrom));
+  return { online, absentReplicas, replicaAliases };
 }
 
 function clusterFinder(seeds: readonly ServerAddress[], options: Options): Finder {
@@ -189,7 +220,7 @@ async function newestOf(
 /**
  * Returns the first successful response.
  *
- * @throws {ServerError} if all fail: the first error that is not retryable, or else the first error
+ * @throws {ServerError} if all fail: the error that says most about the cause
  */
 async function firstOf(answers: readonly Promise<Topology>[]): Promise<Topology> {
   try {
@@ -197,7 +228,13 @@ async function firstOf(answers: readonly Promise<Topology>[]): Promise<Topology>
   } catch (error) {
     // `ask` throws only ServerError, and Promise.any wraps the errors in an AggregateError.
     const errors = (error as AggregateError).errors as ServerError[];
-    throw errors.find(({ isRetryable }) => !isRetryable) ?? errors[0]!;
+    const [newest] = errors.filter((one) => one instanceof UnusablePrimary).sort((a, b) => b.epoch - a.epoch);
+    throw (
+      newest ??
+      errors.find(({ isRetryable }) => !isRetryable) ??
+      errors.find(isCertificateError) ??
+      errors[0]!
+    );
   }
 }
 

@@ -20,6 +20,8 @@ export interface Shard {
   readonly replicas: readonly ServerAddress[];
   /** The replicas that are down, and could be promoted when they are back. */
   readonly absentReplicas?: readonly ServerAddress[];
+  /** Further addresses by which sentinels know some of `replicas`. A failover may choose any of them. */
+  readonly replicaAliases?: readonly ServerAddress[];
   readonly slots: readonly SlotRange[];
 }
 
@@ -40,12 +42,13 @@ export function singleShard(
   primary: ServerAddress,
   replicas: readonly ServerAddress[],
   { epoch, isAgreed }: Pick<Topology, "epoch" | "isAgreed">,
-  absentReplicas: readonly ServerAddress[] = [],
+  { absentReplicas = [], replicaAliases = [] }: Pick<Shard, "absentReplicas" | "replicaAliases"> = {},
 ): Topology {
   const shard = {
     primary,
     replicas,
     ...(absentReplicas.length > 0 && { absentReplicas }),
+    ...(replicaAliases.length > 0 && { replicaAliases }),
     slots: allSlots,
   };
   return { shards: [shard], epoch, isAgreed };

@@ -128,6 +128,8 @@ function storeFindings(
 
 /** Recognizes the cause by the error message of the operating system or of Redis. */
 function remedyFor(unavailable: string): string {
+  // These messages end with their remedy.
+  if (/move of slot \d+ was interrupted|tls\.servername/.test(unavailable)) return "";
   if (/slot \d+ is being moved/.test(unavailable))
     return "wait for the reshard, or run redis-cli --cluster fix if it was interrupted";
   if (/process of an earlier release/.test(unavailable))
