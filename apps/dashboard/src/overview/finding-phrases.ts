@@ -60,6 +60,8 @@ export const FINDING_PHRASES: Readonly<Record<string, string>> = {
     "Redis $1 的可用哨兵不足以完成故障转移：它发生故障时写入将停止",
   "redis at {} has no replica in sync that can be promoted: writes stop if it fails":
     "Redis $1 没有可被提升的已同步副本：它发生故障时写入将停止",
+  "redis at {} has no usable replica left for a failover: writes stop if it fails":
+    "Redis $1 已没有可用于故障转移的副本：它发生故障时写入将停止",
   "add a replica, or change {} {} on {}": "请添加副本，或修改 $3 上的 $1 $2",
   "the broker cannot connect to the replica {} ([]): writes stop after a failover to it":
     "Broker 无法连接副本 $1（$2）：故障转移到该副本后写入将停止",
