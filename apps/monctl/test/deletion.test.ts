@@ -29,8 +29,10 @@ it.each([
 });
 
 it("does not say so if the broker says that nothing was deleted", async () => {
-  const error = await deleteFailingWith(Code.Unavailable, "nothing was deleted, because…").catch((e) => e);
-  expect([error.exitCode, `${error.hint}`.includes("may have been applied")]).toEqual([5, false]);
+  await expect(deleteFailingWith(Code.Unavailable, "nothing was deleted, because…")).rejects.toMatchObject({
+    exitCode: 5,
+    hint: expect.not.stringContaining("may have been applied"),
+  });
 });
 
 it("does not say so of a delete that was refused", async () => {
