@@ -1,7 +1,8 @@
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import { ChunkMaker } from "@mon/store-engine/internal";
-import { afterAll, expect, it } from "vitest";
+import { afterAll, expect, it, vi } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { RedisStore } from "../src/index.ts";
 import { FickleLink } from "./support/fickle-link.ts";
 import { createRandom } from "./support/random.ts";
@@ -39,6 +40,21 @@ class Said {
   acknowledge(key: string, rank: number): void {
     this.acknowledged.set(key, Math.max(rank, this.acknowledged.get(key) ?? -1));
   }
+}
+
+/**
+ * A writer whose clock is an hour ahead removes flushed journals at once. A store that has not read one to its end then refuses calls until
+ * it has opened itself again. Only that refusal is retried.
+ */
+async function onceOpen(task: () => Promise<unknown>): Promise<void> {
+  const attempt = async () => {
+    const [outcome] = await Promise.allSettled([task()]);
+    if (outcome.status === "rejected" && /has missed writes|is being reopened/.test(`${outcome.reason}`))
+      throw outcome.reason;
+    return outcome;
+  };
+  const outcome = await vi.waitFor(attempt, waiting);
+  if (outcome.status === "rejected") throw outcome.reason;
 }
 
 it("has all that was acknowledged, and nothing that was never sent, whatever links are cut and commands are late (P1, R19)", async () => {
@@ -112,20 +128,20 @@ it("has all that was acknowledged, and nothing that was never sent, whatever lin
       if (isNew) await reader.close();
     };
 
+    const pack = () => packer.pack(openMs + blockMs);
+
     try {
       for (let step = 0; step < steps; step++) {
         const work = Array.from({ length: 1 + choose(3) }, () =>
           write(writers[choose(4) === 0 ? choose(3) : 0]!, step),
         );
-        if (choose(12) === 0) work.push(packer.pack(openMs + blockMs).then(() => {}));
+        if (choose(12) === 0) work.push(onceOpen(pack));
         await Promise.all(work);
         if (choose(3) === 0) await links[choose(3)]!.deliverOne();
-        if (choose(3) === 0) await check();
+        if (choose(3) === 0) await onceOpen(check);
       }
       for (const link of links) while (await link.deliverOne());
-      await check();
-      await packer.pack(openMs + blockMs);
-      await check();
+      for (const task of [check, pack, check]) await onceOpen(task);
     } catch (cause) {
       throw new Error(`with seed ${seed + run}`, { cause });
     }
