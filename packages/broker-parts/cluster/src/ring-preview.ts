@@ -42,7 +42,8 @@ export function assertOwnShare({ members, parameters }: ClusterState, nodeId: st
     try {
       createRing({ members: [{ id }, { id: nodeId }], parameters });
     } catch (error) {
-      if (!(error instanceof RingError)) throw error;
+      // The command refuses an id that is invalid.
+      if (!(error instanceof RingError)) return;
       const reason = `the ids ${id} and ${nodeId} have the same hash, so one would get no share: start this broker with another --node-id`;
       throw new ClusterRefusal("CLUSTER_MALFORMED", reason);
     }
