@@ -172,7 +172,7 @@ export { type Reduction, reductionKinds, samplesIn, usefulReduction } from "./re
 export { RunJoiner } from "./read/run-joiner.ts";
 export { nextFall, SamplePicker, type SampleSpan } from "./read/sample-picker.ts";
 export { selectByHost, selectByTime } from "./read/select-by-host.ts";
-export { instanceOf, isInSubset, listSubset } from "./read/series-subset.ts";
+export { instanceLabelOf, instanceOf, isInSubset, listSubset } from "./read/series-subset.ts";
 export { Slabs } from "./read/slabs.ts";
 export type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
 export {

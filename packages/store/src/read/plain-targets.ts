@@ -4,6 +4,7 @@
  */
 import { isHostId } from "../sample/host-id.ts";
 import type { SeriesTarget } from "../store.ts";
+import { instanceLabelOf } from "./series-subset.ts";
 
 /** The host id of a target that stands for all plain targets of its form. */
 const anyHost = "*";
@@ -20,7 +21,7 @@ export function joinPlainTargets(targets: Iterable<SeriesTarget>, onKept?: () =>
   const joined = new Set<SeriesTarget>();
   const others: SeriesTarget[] = [];
   for (const target of targets) {
-    const label = instanceLabelIn(target);
+    const label = instanceLabelOf(target);
     if (label === undefined || label === target.hostId) joined.add(joinedForms[label === undefined ? 0 : 1]!);
     else {
       onKept?.();
@@ -43,10 +44,6 @@ export function withoutJoinedTargets(targets: readonly SeriesTarget[]): readonly
   if (!hasJoinedTargets(targets)) return targets;
   const [, ...others] = joinPlainTargets(targets);
   if (others[0]?.hostId === anyHost) return undefined;
-  const namedIds = new Set(others.map((target) => instanceLabelIn(target)!).filter(isHostId));
+  const namedIds = new Set(others.map((target) => instanceLabelOf(target)!).filter(isHostId));
   return [...others, ...Array.from(namedIds, (hostId) => ({ hostId, labels: [] }))];
-}
-
-function instanceLabelIn({ labels }: SeriesTarget): string | undefined {
-  return labels.find(({ name }) => name === "instance")?.value;
 }

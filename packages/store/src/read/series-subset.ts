@@ -56,3 +56,9 @@ function addText(seed: number, text: string): number {
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   return Math.imul(hash, 0x01000193);
 }
+
+/** Returns the stored value of `instance`. */
+export function instanceLabelOf({ labels }: Pick<Series, "labels">): string | undefined {
+  for (let i = 0; i < labels.length; i++) if (labels[i]!.name === "instance") return labels[i]!.value;
+  return undefined;
+}

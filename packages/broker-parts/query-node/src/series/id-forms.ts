@@ -1,5 +1,3 @@
-import type { Series } from "@mon/store";
-
 /**
  * A host's id is the `instance` of a series in one of two forms: the series has no such label, or the label has that value. Most
  * watched senders have both, because the history of their state has no labels. Two series of different forms can have the same labels
@@ -15,10 +13,4 @@ export class IdForms {
     if (first === undefined) this.#hasLabel.set(name, label !== undefined);
     return first === undefined || first === (label !== undefined);
   }
-}
-
-/** Returns the stored value of `instance`. */
-export function instanceLabelOf({ labels }: Pick<Series, "labels">): string | undefined {
-  for (let i = 0; i < labels.length; i++) if (labels[i]!.name === "instance") return labels[i]!.value;
-  return undefined;
 }

@@ -1,6 +1,6 @@
 import type { Series } from "@mon/store";
-import { isUnlistedHost, noInstance } from "@mon/store/internal";
-import { IdForms, instanceLabelOf } from "./id-forms.ts";
+import { instanceLabelOf, isUnlistedHost, noInstance } from "@mon/store/internal";
+import { IdForms } from "./id-forms.ts";
 
 /**
  * Determines, in one pass over the index, which stored series may have the same PromQL labels as another. The first host that has a

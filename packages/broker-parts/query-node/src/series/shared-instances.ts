@@ -1,6 +1,6 @@
 import type { Series } from "@mon/store";
-import { noInstance, type SeriesTarget } from "@mon/store/internal";
-import { IdForms, instanceLabelOf } from "./id-forms.ts";
+import { instanceLabelOf, noInstance, type SeriesTarget } from "@mon/store/internal";
+import { IdForms } from "./id-forms.ts";
 
 /** The approximate memory of an entry of a map with its strings, without their text. */
 export const entryBytes = 96;
