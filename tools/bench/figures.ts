@@ -13,3 +13,8 @@ export function whole(value: number): string {
 export function twoDigits(value: number): string {
   return value.toFixed(2);
 }
+
+/** A replacer for `JSON.stringify` that keeps three significant digits of a fraction. */
+export function roundFractions(_key: string, value: unknown): unknown {
+  return typeof value === "number" && !Number.isInteger(value) ? Number(value.toPrecision(3)) : value;
+}

@@ -12,9 +12,9 @@ import { UsageError } from "../options.ts";
 import { packEveryMs } from "../packing-log.ts";
 import { requestsOf } from "../queries/fleet/load.ts";
 import { diskBytesOf } from "../queries/fleet/run.ts";
-import { type Cost, measure } from "../scale/cost.ts";
+import { type Cost, measure, untilQuiet } from "../scale/cost.ts";
 import { Deployment, storeKinds } from "../scale/deployment.ts";
-import { sendAll, untilQuiet } from "../scale/phases.ts";
+import { sendAll } from "../scale/phases.ts";
 
 const help = `Loads a fleet of node_exporters into a broker, backs it up in each way, and restores it into another. It fails if a write
 fails meanwhile, or if the restored broker gives another result.

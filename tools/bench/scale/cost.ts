@@ -1,4 +1,6 @@
 import fs from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import { until } from "../../harness/until.ts";
 import { cpuSeconds, memoryBytes, parseCpuSeconds } from "../cpu-time.ts";
 
 /** What a phase, or one round of a query, has cost. The cost of an idle broker is not subtracted. */
@@ -20,6 +22,8 @@ export interface Measured {
   readonly brokerPids: readonly number[];
   /** The bytes of all request and response bodies so far. */
   readonly bodyBytes: number;
+  /** Replaces the plain timer, so that a wait can be aborted. */
+  wait?(ms: number): Promise<void>;
 }
 
 /** Runs work, and adds its cost to its result. @throws if one of the processes has ended */
@@ -54,7 +58,20 @@ export async function measure<Result extends object>(
   };
 }
 
-function privateMB(pid: number): number {
+export function measureIdle(measured: Measured, ms: number): Promise<Cost> {
+  return measure(measured, () => (measured.wait?.(ms) ?? delay(ms)).then(() => ({})));
+}
+
+/** Background work has ended when no broker uses more than `cpuSeconds` in `ms`. */
+const quiet = { ms: 3_000, cpuSeconds: 0.45, withinMs: 600_000 } as const;
+
+export async function untilQuiet(measured: Measured): Promise<void> {
+  const isQuiet = async (): Promise<boolean> =>
+    (await measureIdle(measured, quiet.ms)).busiest < quiet.cpuSeconds;
+  await until("the brokers to end their background work", isQuiet, quiet.withinMs);
+}
+
+export function privateMB(pid: number): number {
   return memoryBytes(pid, "RssAnon") / 2 ** 20;
 }
 

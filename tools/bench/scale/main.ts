@@ -6,6 +6,7 @@ import process from "node:process";
 import { onStopSignal } from "../../harness/children.mjs";
 import { root } from "../../setup.mjs";
 import { stopChildren } from "../child.ts";
+import { roundFractions } from "../figures.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { Deployment } from "./deployment.ts";
 import { help, type Options, readOptions } from "./options.ts";
@@ -51,8 +52,4 @@ async function main({ runs, hold, json, write }: Options): Promise<void> {
     path.join(root, "docs/benchmarks/scale.md"),
     `# Adding brokers\n\nWritten by \`${command}\`.\n\n${page}\n`,
   );
-}
-
-function roundFractions(_key: string, value: unknown): unknown {
-  return typeof value === "number" && !Number.isInteger(value) ? Number(value.toPrecision(3)) : value;
 }

@@ -1,4 +1,3 @@
-import { until } from "../../harness/until.ts";
 import type { Reply } from "../busy/client.ts";
 import { LiveFleet, samplesPerWrite } from "../busy/live-fleet.ts";
 import { packEveryMs } from "../packing-log.ts";
@@ -6,7 +5,7 @@ import { percentile } from "../percentile.ts";
 import { geometricMean } from "../queries/fleet/page.ts";
 import { seriesPerHost } from "../queries/fleet/workload.ts";
 import { checksumOf } from "./checksum.ts";
-import { type Cost, measure } from "./cost.ts";
+import { type Cost, measure, untilQuiet } from "./cost.ts";
 import type { Deployment } from "./deployment.ts";
 import { historyOf, type Question, type Sizes } from "./workload.ts";
 
@@ -28,8 +27,6 @@ export interface QueryCosts {
 }
 
 const loading = { requestsInFlight: 4, triesMax: 600, retryMs: 200 } as const;
-/** Background work has ended when no broker uses more than `cpuSeconds` in `ms`. */
-const quiet = { ms: 3_000, cpuSeconds: 0.45, withinMs: 600_000 } as const;
 
 /**
  * Loads the history, and waits until it is merged.
@@ -79,16 +76,6 @@ export async function sendAll(deployment: Deployment, requests: Generator<Buffer
   }
   await Promise.all(Array.from({ length: loading.requestsInFlight }, sendInTurn));
   return retries;
-}
-
-export async function untilQuiet(deployment: Deployment): Promise<void> {
-  const isQuiet = async (): Promise<boolean> =>
-    (await measureIdle(deployment, quiet.ms)).busiest < quiet.cpuSeconds;
-  await until("the brokers to end their background work", isQuiet, quiet.withinMs);
-}
-
-export function measureIdle(deployment: Deployment, ms: number): Promise<Cost> {
-  return measure(deployment, () => deployment.wait(ms).then(() => ({})));
 }
 
 /** Writes all series on a fixed schedule, without retries. It also returns the time at which the samples end. */

@@ -1,11 +1,10 @@
-import type { Cost } from "./cost.ts";
+import { type Cost, measureIdle } from "./cost.ts";
 import type { Deployment, DeploymentOptions } from "./deployment.ts";
 import {
   askAll,
   type HistoryCost,
   type LiveCost,
   loadHistory,
-  measureIdle,
   type QueryCosts,
   writeLive,
 } from "./phases.ts";

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { NumberedFleet, type NumberedSample, seriesPerHost } from "../../bench/writes/fleet.ts";
+import { buildQueues } from "../../bench/writes/queues.ts";
 import { Shards } from "../../bench/writes/shards.ts";
 import { encodeWrite } from "../../harness/encode-write.ts";
 
@@ -23,4 +24,21 @@ it("sends each series through one shard, in requests that are full or due", asyn
   const rest = 5 * seriesPerHost - 2_000;
   expect(requests.map(({ length }) => length).sort((a, b) => b - a)).toEqual([2_000, 2_000, rest, rest, 1]);
   for (const samples of requests) expect(new Set(samples.map(({ series }) => series % 2)).size).toBe(1);
+});
+
+it("gives each host to two senders of the control, in full requests", async () => {
+  const layout = { hosts: 4, senders: 3, copies: 2, shards: 2, samplesPerRequest: 500 };
+  const queues = await buildQueues(new NumberedFleet(4), layout, {
+    startMs: t0,
+    intervalMs: 5_000,
+    scrapes: 2,
+  });
+  const samplesOf = (sender: number): number =>
+    queues
+      .filter((queue) => queue.sender === sender)
+      .flatMap(({ requests }) => requests)
+      .reduce((sum, { samples }) => sum + samples, 0);
+  expect([0, 1, 2].map(samplesOf)).toEqual([3, 3, 2].map((hosts) => 2 * hosts * seriesPerHost));
+  for (const { requests } of queues)
+    for (const { samples } of requests.slice(0, -1)) expect(samples).toBe(500);
 });
