@@ -1,10 +1,16 @@
-import { MemoryStore, type TimeRange } from "@mon/store";
-import type { DamagedPart } from "@mon/store/internal";
+import { MemoryStore, type Partition, type TimeRange } from "@mon/store";
+import type { DamagedPart, PieceName } from "@mon/store/internal";
 import { type ChecksumRequest, unknownChecksum } from "@mon/store/internal";
 
 /** A store in memory with the members that replication needs. It knows no checksums, and is never damaged. */
 export class MemoryReplicaStore extends MemoryStore {
-  async flushPartitions(): Promise<void> {}
+  async removeParts(
+    parts: readonly { partition: Partition; ids: readonly PieceName[] }[],
+  ): Promise<{ removed: number; left: number }[]> {
+    return await Promise.all(parts.map(({ partition, ids }) => this.removePieces(partition, ids)));
+  }
+
+  async persistRemovals(): Promise<void> {}
 
   async cachedChecksum(): Promise<undefined> {}
 

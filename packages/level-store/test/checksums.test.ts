@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { columnFragmentOf } from "../../../tools/harness/column-fragment.ts";
 import type { LevelStore } from "../src/index.ts";
-import { collect } from "./contents.ts";
+import { collect, removePieces } from "./contents.ts";
 import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const startMs = blockStart("a", t0 + blockMs);
@@ -100,8 +100,15 @@ it("a partition that was handed over counts on its new store, once its chunk is 
   expect(await checksumsOf(target)).toEqual([unknownChecksum, 0n]);
   await target.pack(t0);
   expect(await checksumsOf(target)).toEqual([first, 0n]);
-  await source.removePieces(partition, pieces);
+  await removePieces(source, partition, pieces);
   expect(await checksumsOf(source, ["other", "a"])).toEqual([0n, 0n, 0n, second]);
+});
+
+it("a partition that was handed over from the journal no longer counts", async () => {
+  const store = await storeWith([reportOf(), reportOf({}, startMs + blockMs)]);
+  const [, second] = await checksumsOf(store);
+  await removePieces(store, partition, await collect(store.pieces(partition)));
+  expect(await checksumsOf(store)).toEqual([0n, second]);
 });
 
 it("deleted samples never count", async () => {

@@ -1,6 +1,14 @@
-import { type Fragment, fragmentFromSamples, type MetricStore, type Sample, seriesKey } from "@mon/store";
-import { Layout } from "@mon/store/internal";
+import {
+  type Fragment,
+  fragmentFromSamples,
+  type MetricStore,
+  type Partition,
+  type Sample,
+  seriesKey,
+} from "@mon/store";
+import { Layout, type PieceName } from "@mon/store/internal";
 import { collect } from "../../../tools/harness/collect.ts";
+import type { LevelStore } from "../src/index.ts";
 
 const layouts: Layout[] = [];
 
@@ -45,6 +53,14 @@ export async function readAll(
 }
 
 export { collect };
+
+export async function removePieces(
+  store: LevelStore,
+  partition: Partition,
+  ids: readonly PieceName[],
+): Promise<{ removed: number; left: number }> {
+  return (await store.removeParts([{ partition, ids }]))[0]!;
+}
 
 /** Returns a snapshot of a store's content. */
 export async function contentsOf(store: MetricStore, hostIds: readonly string[]): Promise<object> {

@@ -1,9 +1,17 @@
-import { blockMs, blockStart, type Fragment, fragmentId, type Partition } from "@mon/store";
+import {
+  blockMs,
+  blockStart,
+  type Fragment,
+  fragmentFromSamples,
+  fragmentId,
+  type Partition,
+} from "@mon/store";
 import { isIntact, type Piece, unknownChecksum } from "@mon/store/internal";
 import { expect, it } from "vitest";
+import { createRandom } from "../../../tools/bench/random.ts";
 import type { LevelStore } from "../src/index.ts";
 import { Attempts } from "./attempts.ts";
-import { collect, contentsOf, report } from "./contents.ts";
+import { collect, contentsOf, readAll, removePieces, report } from "./contents.ts";
 import { copyOf, flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const startMs = blockStart("web-1", t0);
@@ -33,22 +41,19 @@ async function partitionsOf(store: LevelStore): Promise<Partition[]> {
 
 /** Removes only the named fragments of {@link three}, and returns what is left, both directly and after a crash. */
 async function removing(store: LevelStore, directory: string, named: readonly Fragment[]) {
-  const result = await store.removePieces(partition, named);
+  const result = await removePieces(store, partition, named);
   const values = (await exported(store)).map(fragmentId);
   const reopened = await openChunkStore(await copyOf(directory));
   expect((await exported(reopened)).map(fragmentId)).toEqual(values);
   return { ...result, values };
 }
 
-it.each([
-  ["in the journal", async () => {}],
-  ["in chunks", flushAll],
-])("removes exactly the fragments that are named, %s, and for good", async (_, prepare) => {
+it("removes exactly the fragments that are named from chunks, and for good", async () => {
   const directory = await temporaryDirectory();
   const store = await openChunkStore(directory);
   const other = report("web-2", startMs, { up: 7 });
   await store.write([...three, other]);
-  await prepare(store);
+  await flushAll(store);
   const [first, second, third] = three as [Fragment, Fragment, Fragment];
   expect(await removing(store, directory, [second, other])).toEqual({
     removed: 1,
@@ -57,7 +62,76 @@ it.each([
   });
   expect(await removing(store, directory, [first, third])).toEqual({ removed: 2, left: 0, values: [] });
   expect((await partitionsOf(store)).map(({ hostId }) => hostId)).toEqual(["web-2"]);
-  expect(await store.removePieces(partition, three)).toEqual({ removed: 0, left: 0 });
+  expect(await removePieces(store, partition, three)).toEqual({ removed: 0, left: 0 });
+});
+
+it("removes fragments of the journal without a flush, and leaves them out of the next one (R25)", async () => {
+  const store = await openStore(await temporaryDirectory());
+  const other = report("web-2", startMs, { up: 7 });
+  await store.write([...three, other]);
+  const [first, second, third] = three as [Fragment, Fragment, Fragment];
+  expect(await removePieces(store, partition, [second, other])).toEqual({ removed: 1, left: 2 });
+  expect((await piecesOf(store)).map(fragmentId)).toEqual([first, third].map(fragmentId));
+  expect(await removePieces(store, partition, [first, third])).toEqual({ removed: 2, left: 0 });
+  expect((await partitionsOf(store)).map(({ hostId }) => hostId)).toEqual(["web-2"]);
+  expect(await store.pack(Number.NEGATIVE_INFINITY)).toMatchObject({ blocks: 0 });
+  expect(await store.pack(Number.POSITIVE_INFINITY)).toMatchObject({ blocks: 1 });
+  expect(await exported(store)).toEqual([]);
+  expect((await readAll(store, "web-2")).points).toHaveLength(1);
+});
+
+it("makes the removal of fragments durable on request (R25)", async () => {
+  const directory = await temporaryDirectory();
+  const store = await openStore(directory);
+  await store.write(three);
+  await removePieces(store, partition, three);
+  await store.persistRemovals();
+  expect(await partitionsOf(await openStore(await copyOf(directory)))).toEqual([]);
+});
+
+it("keeps a removed fragment that is given to it again, as after a change of the ring (P3)", async () => {
+  const store = await openStore(await temporaryDirectory());
+  await store.write(three);
+  const pieces = await piecesOf(store);
+  await removePieces(store, partition, pieces);
+  await store.addPieces(partition, pieces.slice(1));
+  await store.pack(Number.POSITIVE_INFINITY);
+  expect((await exported(store)).map(fragmentId)).toEqual(three.slice(1).map(fragmentId));
+});
+
+it("keeps the scrapes whose series a removed one has defined in the journal (R24)", async () => {
+  const random = createRandom(1);
+  const store = await openStore(await temporaryDirectory());
+  const model = await openStore(await temporaryDirectory());
+  const scrapes = Array.from({ length: 40 }, (_, i) => {
+    const samples = Array.from({ length: 5 + i }, (_, k) => ({
+      name: `m${k % 3}`,
+      labels: { instance: "web-1", pod: `${k}` },
+      value: 100 * i + k,
+    }));
+    const scraped = samples.filter(() => i % 4 === 0 || random() < 0.7);
+    return fragmentFromSamples("web-1", startMs + 1 + i, scraped);
+  });
+  const removed = scrapes.filter((_, i) => i < 30 && (i === 0 || random() < 0.5));
+  await store.write(scrapes.slice(0, 30));
+  expect(await removePieces(store, partition, removed)).toMatchObject({ removed: removed.length });
+  await store.write(scrapes.slice(30));
+  await model.write(scrapes.filter((scrape) => !removed.includes(scrape)));
+  for (const one of [store, model]) await one.pack(Number.POSITIVE_INFINITY);
+  expect(await piecesOf(store)).toEqual(await piecesOf(model));
+});
+
+it("keeps the fragments of a generation that is being flushed (R24)", async () => {
+  const store = await openStore(await temporaryDirectory(), { options: { generationBytes: 1 } });
+  await store.write(three);
+  const [result] = await Promise.all([
+    removePieces(store, partition, three),
+    store.write([report("web-2", startMs, { up: 7 })]),
+  ]);
+  expect(result.removed).toBe(0);
+  expect(result.left).toBeGreaterThan(0);
+  await store.pack(Number.POSITIVE_INFINITY);
+  expect(await exported(store)).toHaveLength(3);
 });
 
 it("leaves what came since", async () => {
@@ -66,7 +140,7 @@ it("leaves what came since", async () => {
   const named = await exported(store);
   const late = report("web-1", startMs + 9_000, { up: 9 });
   await store.write([late]);
-  expect(await store.removePieces(partition, named)).toEqual({ removed: 3, left: 1 });
+  expect(await removePieces(store, partition, named)).toEqual({ removed: 3, left: 1 });
   expect(await exported(store)).toEqual([{ ...late, layout: undefined }]);
 });
 
@@ -74,10 +148,12 @@ it("leaves what has another name since it shares a chunk, for a second call", as
   const store = await openChunkStore(await temporaryDirectory());
   const twins = [report("web-1", startMs, { up: 1 }), report("web-1", startMs, { down: 2 })];
   await store.write(twins);
+  const named = await exported(store);
+  await flushAll(store);
   const before = await contentsOf(store, ["web-1"]);
-  expect(await store.removePieces(partition, await exported(store))).toEqual({ removed: 0, left: 1 });
+  expect(await removePieces(store, partition, named)).toEqual({ removed: 0, left: 1 });
   expect(await contentsOf(store, ["web-1"])).toEqual(before);
-  expect(await store.removePieces(partition, await exported(store))).toEqual({ removed: 1, left: 0 });
+  expect(await removePieces(store, partition, await exported(store))).toEqual({ removed: 1, left: 0 });
 });
 
 it("a packed block goes to another store as the chunk that it is, with all that a catalogue knows of it, for good", async () => {
@@ -151,12 +227,12 @@ it("removes a chunk that is named, and not what came since, nor what it was merg
   await store.addPieces(partition, named);
   const late = report("web-1", startMs + 9_000, { up: 9 });
   await store.write([late]);
-  expect(await store.removePieces(partition, named)).toEqual({ removed: 1, left: 1 });
+  expect(await removePieces(store, partition, named)).toEqual({ removed: 1, left: 1 });
   expect(await exported(store)).toEqual([{ ...late, layout: undefined }]);
   await store.addPieces(partition, named);
   isKeepingChunks = false;
   await store.pack(startMs + blockMs);
-  expect(await store.removePieces(partition, named)).toEqual({ removed: 0, left: 1 });
+  expect(await removePieces(store, partition, named)).toEqual({ removed: 0, left: 1 });
   expect(await exported(store)).toHaveLength(4);
 });
 
@@ -173,7 +249,7 @@ it("a chunk that would be too large a piece goes as fragments, and is removed by
   await store.pack(startMs + blockMs);
   const pieces = await piecesOf(store);
   expect(pieces.map(({ kind }) => kind)).toEqual(reports.map(() => "fragment"));
-  expect(await store.removePieces(partition, pieces.slice(1))).toEqual({ removed: 239, left: 1 });
+  expect(await removePieces(store, partition, pieces.slice(1))).toEqual({ removed: 239, left: 1 });
   expect(await exported(store)).toEqual([{ ...reports[0], layout: undefined }]);
 });
 

@@ -13,7 +13,7 @@ import { Search } from "@mon/store-engine/internal";
 import { Level } from "level";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { LevelStore, LevelStoreDeps } from "../src/index.ts";
-import { collect } from "./contents.ts";
+import { collect, removePieces } from "./contents.ts";
 import { copyOf, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const minuteMs = 60_000;
@@ -141,7 +141,7 @@ describe("ended series", () => {
     for (const partition of await collect(source.partitions())) {
       const pieces = await collect(source.pieces(partition));
       await target.addPieces(partition, pieces);
-      await source.removePieces(partition, pieces);
+      await removePieces(source, partition, pieces);
     }
     await Promise.all([flush(source), flush(target)]);
     expect(await source.stats()).toMatchObject({ series: 10, retiredSeries: 0 });

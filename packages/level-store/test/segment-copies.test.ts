@@ -9,11 +9,12 @@ import {
   type Partition,
   seriesKey,
 } from "@mon/store";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
+import { Search } from "../../support/store-engine/src/query/search.ts";
 import type { LevelStore } from "../src/index.ts";
-import { collect, readAll, report } from "./contents.ts";
-import { openStore, t0, temporaryDirectory } from "./directory.ts";
+import { collect, readAll, removePieces, report } from "./contents.ts";
+import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const seed = Number(process.env.SEED ?? 1);
 const hostIds = ["a", "b", "c"];
@@ -81,18 +82,54 @@ it("computes the checksums of a host once, and gives none for a partition that h
   expect(await checksumOf(first)).toBeUndefined();
   await store.addPieces(second!, await collect(store.pieces(second!)));
   expect(await checksumOf(second!)).toBeUndefined();
-  await store.removePieces(third!, await collect(store.pieces(third!)));
+  await removePieces(store, third!, await collect(store.pieces(third!)));
   expect(await checksumOf(third!)).toBeUndefined();
 });
 
-it("removes a partition of the journal at the first attempt when it was flushed before its pieces were named (R25)", async () => {
+it("removes a partition that is both in a segment and in the journal at the first attempt (R25)", async () => {
   const { store } = await filled();
   await store.write([report("a", first.blockStartMs + 1, { late: 1 })]);
-  await store.flushPartitions([first]);
-  expect(await store.removePieces(first, await collect(store.pieces(first)))).toEqual({
-    removed: 1,
+  expect(await removePieces(store, first, await collect(store.pieces(first)))).toEqual({
+    removed: 2,
     left: 0,
   });
+});
+
+it("folds a partition that is in several segments into the piece that its decoded samples have", async () => {
+  const { store } = await filled();
+  const sample = { name: "m1", labels: { instance: "a", cpu: "0" }, value: 7, flags: 1 };
+  const late = [0, 1].map((ms) => fragmentFromSamples("a", first.blockStartMs + ms, [sample]));
+  await store.write([...late, report("a", first.blockStartMs, { added: 1 })]);
+  await store.flushPartitions([first]);
+  expect(await store.cachedChecksum(first)).toBeUndefined();
+  const pieces = await collect(store.pieces(first));
+  expect(pieces.map(({ bytes }) => bytes)).toEqual([encodeChunk(await columnsOf(store, first)).joined]);
+});
+
+it("removes several hours of several hosts together, for good (R24)", async () => {
+  const { store, directory } = await filled();
+  const [kept, ...others] = await collect(store.partitions());
+  const parts = [{ partition: kept!, ids: await collect(store.pieces(others[0]!)) }];
+  for (const partition of others) parts.push({ partition, ids: await collect(store.pieces(partition)) });
+  expect(await store.removeParts(parts)).toEqual([
+    { removed: 0, left: 1 },
+    ...others.map(() => ({ removed: 1, left: 0 })),
+  ]);
+  for (const one of [store, await openStore(await copyOf(directory))])
+    expect(await collect(one.partitions())).toEqual([kept]);
+});
+
+it("searches a segment once for many small hosts", async () => {
+  const store = await openStore(await temporaryDirectory());
+  const fleet = Array.from({ length: 600 }, (_, i) => `device-${i}`);
+  for (const value of [1, 2]) {
+    await store.write(fleet.map((hostId) => report(hostId, blockStart(hostId, t0) + value, { value })));
+    await store.flushPartitions(await collect(store.partitions()));
+  }
+  using search = vi.spyOn(Search.prototype, "addSegments");
+  for (const partition of await collect(store.partitions()))
+    expect(await collect(store.pieces(partition))).toHaveLength(1);
+  expect(search.mock.calls.length).toBeLessThanOrEqual(4);
 });
 
 const flip = (at: number) => async (file: string) => {

@@ -17,7 +17,7 @@ import { describe, expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import type { LevelStore } from "../src/index.ts";
-import { collect, contentsOf, readAll, report } from "./contents.ts";
+import { collect, contentsOf, readAll, removePieces, report } from "./contents.ts";
 import { openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 import { flipPositions } from "./flip-positions.ts";
 
@@ -131,7 +131,7 @@ it.each(Array.from({ length: seededCount(2, 6) }, (_, i) => seed + i))(
         await flush(store);
         await store.pack(Number.NEGATIVE_INFINITY);
         const pieces = await collect(store.pieces(partition));
-        expect(await store.removePieces(partition, pieces)).toMatchObject({ left: 0 });
+        expect(await removePieces(store, partition, pieces)).toMatchObject({ left: 0 });
         expect(await collect(store.partitions())).toEqual(partitions.filter((one) => one !== partition));
         await store.addPieces(partition, pieces);
       }
@@ -201,7 +201,8 @@ it("keeps a partition whole when a sample has come since its pieces were named (
   await flush(store);
   const named = await collect(store.pieces(partition));
   await store.write([report("h", t0, { late: 1 })]);
-  expect(await store.removePieces(partition, named)).toEqual({ removed: 0, left: 1 });
+  await flush(store);
+  expect(await removePieces(store, partition, named)).toEqual({ removed: 0, left: 1 });
   expect((await readAll(store, "h")).points).toHaveLength(2);
 });
 

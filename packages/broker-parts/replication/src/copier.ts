@@ -1,11 +1,11 @@
 import { type Clock, sleep, type TokenBucket } from "@mon/base/internal";
-import type { Partition } from "@mon/store";
+import { type Partition, StoreError } from "@mon/store";
 import { isIntact, type Piece } from "@mon/store/internal";
 import { callWithin, valueIn } from "./call.ts";
-import { type ContentId, contentIdOf, contentKey, Sum64, sumOf } from "./content.ts";
+import { contentIdOf, contentKey, Sum64, sumOf } from "./content.ts";
 import { ReplicationError } from "./errors.ts";
 import { OwnPart } from "./own-part.ts";
-import type { NamedPart, Peer, PeerReply, PeersById, PulledPart, Receipt } from "./peer.ts";
+import type { GivenPart, NamedPart, Peer, PeerReply, PeersById, PulledPart, Receipt } from "./peer.ts";
 import { type ReplicaStore, readablePart } from "./replica-store.ts";
 import type { RingView } from "./ring-view.ts";
 
@@ -114,24 +114,40 @@ export class Copier {
   /**
    * Sends a target the pieces that it lacks.
    *
-   * @param known - the target's receipt for the part
-   * @throws {ReplicationError} if the target has not acknowledged every piece at the end
+   * @param known - the target's receipt for each part
+   * @returns the parts of which the target has not acknowledged every piece, each with the reason
+   * @throws {ReplicationError} if a call fails
    */
-  async give(target: string, part: NamedPart, known: Receipt, options: CopyOptions): Promise<void> {
-    const { partition, ids } = part;
+  async give(
+    target: string,
+    parts: readonly NamedPart[],
+    known: readonly Receipt[],
+    options: CopyOptions,
+  ): Promise<Map<NamedPart, Error>> {
     const { epoch, signal } = options;
-    const acknowledged = new Sum64();
-    addReceipt(acknowledged, known);
+    const failures = new Map<NamedPart, Error>();
+    const acknowledged = new Map(parts.map(({ partition }) => [partition, new Sum64()]));
+    for (const [i, { partition }] of parts.entries()) addReceipt(acknowledged.get(partition)!, known[i]!);
     this.#assertSameDeletes(epoch);
-    for await (const pieces of this.#batches(partition, known.lacking)) {
+    for await (const batch of this.#batches(parts, known, failures)) {
       await this.#waitForThrottle(signal);
-      this.#count(pieces);
-      addReceipt(acknowledged, await this.ask(target, (peer) => peer.give({ epoch, partition, pieces })));
+      this.#count(batch.flatMap(({ pieces }) => pieces));
+      for (let at = 0, count = batch.length; at < batch.length; at += count) {
+        const given = batch.slice(at, at + count);
+        const receipts = await this.ask(target, (peer) => peer.give({ epoch, parts: given }));
+        // A member that answers for fewer parts gets no more than those in a message.
+        count = Math.min(receipts.length, given.length);
+        if (count === 0) throw differs(`${target} sent no receipts`);
+        for (let i = 0; i < count; i++) addReceipt(acknowledged.get(given[i]!.partition)!, receipts[i]!);
+      }
     }
-    if (acknowledged.equals(sumOf(ids))) return;
-    throw differs(
-      `${target} did not acknowledge the ${ids.length} pieces of the manifest: its receipts name ${acknowledged.count}`,
-    );
+    for (const part of parts) {
+      const sum = acknowledged.get(part.partition)!;
+      if (failures.has(part) || sum.equals(sumOf(part.ids))) continue;
+      const reason = `${target} did not acknowledge the ${part.ids.length} pieces of the manifest: its receipts name ${sum.count}`;
+      failures.set(part, differs(reason));
+    }
+    return failures;
   }
 
   /** Stores received pieces. @throws {ReplicationError} if one does not match its content id; none is stored in that case */
@@ -166,19 +182,37 @@ export class Copier {
       );
   }
 
-  /** Reads the local pieces with the given ids, in batches of one message each. */
-  async *#batches(partition: Partition, ids: readonly ContentId[]): AsyncGenerator<readonly Piece[]> {
-    if (ids.length === 0) return;
-    const wanted = new Set(ids.map(contentKey));
-    let batch: Piece[] = [];
+  /**
+   * Reads the local pieces that receipts name as lacking, in batches of one message each.
+   *
+   * @param failures - receives the parts that cannot be read
+   */
+  async *#batches(
+    parts: readonly NamedPart[],
+    receipts: readonly Receipt[],
+    failures: Map<NamedPart, Error>,
+  ): AsyncGenerator<readonly GivenPart[]> {
+    let batch: { readonly partition: Partition; readonly pieces: Piece[] }[] = [];
     let bytes = 0;
-    for await (const piece of this.#deps.store.pieces(partition)) {
-      if (!wanted.has(contentKey(piece))) continue;
-      batch.push(piece);
-      bytes += piece.bytes.length;
-      if (bytes < this.#batchBytesMax) continue;
-      yield batch;
-      [batch, bytes] = [[], 0];
+    for (const [i, part] of parts.entries()) {
+      const { partition } = part;
+      const { lacking } = receipts[i]!;
+      if (lacking.length === 0) continue;
+      const wanted = new Set(lacking.map(contentKey));
+      try {
+        for await (const piece of this.#deps.store.pieces(partition, lacking)) {
+          if (!wanted.has(contentKey(piece))) continue;
+          if (batch.at(-1)?.partition !== partition) batch.push({ partition, pieces: [] });
+          batch.at(-1)!.pieces.push(piece);
+          bytes += piece.bytes.length;
+          if (bytes < this.#batchBytesMax) continue;
+          yield batch;
+          [batch, bytes] = [[], 0];
+        }
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+        failures.set(part, error);
+      }
     }
     if (batch.length > 0) yield batch;
   }

@@ -7,6 +7,7 @@ import { ForeignPartitions } from "./foreign-partitions.ts";
 import type { Propose } from "./hand-over.ts";
 import { OwnPart } from "./own-part.ts";
 import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
+import type { NamedPart } from "./peer.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 import { retentionOf } from "./retention.ts";
@@ -22,6 +23,8 @@ export interface PartitionHandoffDeps {
   /** It must be told of every write. Without it, each sweep visits all partitions. */
   readonly foreign?: ForeignPartitions | undefined;
   readonly copier: Copier;
+  /** Whether another member answers heartbeats. A sweep keeps the partitions of a silent owner without reading them. */
+  readonly isHeard?: ((nodeId: string) => boolean) | undefined;
   readonly propose: Propose;
   readonly clock: Clock;
   /** The cluster's time, in milliseconds since the Unix epoch. */
@@ -38,9 +41,9 @@ export interface PartitionHandoffOptions {
    * Otherwise a read could ask the new holder before the copy arrives and this broker after the removal, and miss the data.
    */
   readonly graceMs?: number;
-  /** Maximum partitions that share one grace period. Default 1,000. */
+  /** Maximum partitions that share one grace period. The next ones are sent meanwhile. Default 1,000. */
   readonly partitionsMax?: number;
-  /** Maximum partitions that are offered to an owner in one request. Default 64. */
+  /** Maximum partitions that are offered to an owner in one request, or removed together. Default 64. */
   readonly groupMax?: number;
   /** Groups of partitions that are offered concurrently. Default 2. */
   readonly groupsAtOnce?: number;
@@ -59,6 +62,17 @@ export interface SweepResult {
 }
 
 const reasonsMax = 10;
+/** A sweep stops sending while this many pieces wait for their removal. The name of each takes about 100 bytes. */
+const waitingPiecesMax = 50_000;
+
+type Totals = { -readonly [Key in keyof Omit<SweepResult, "reasons">]: number } & { reasons: string[] };
+
+/** Parts that all owners have acknowledged, and the end of their grace period. */
+interface Delivery {
+  readonly parts: readonly NamedPart[];
+  readonly pieces: number;
+  readonly dueMs: number;
+}
 
 /**
  * Moves partitions that this broker holds but does not own to their owners under the current ring (R25). It lists the pieces,
@@ -149,49 +163,84 @@ export class PartitionHandoff {
   }
 
   async #sweep(signal: AbortSignal | undefined): Promise<SweepResult> {
-    const { book, nodeId, server, clusterTimeMs, propose } = this.#deps;
+    const { book, nodeId, store, server, clusterTimeMs, propose } = this.#deps;
     const { rings, topology } = book;
-    const total = { partitions: 0, pieces: 0, kept: 0, reasons: [] as string[] };
+    const total: Totals = { partitions: 0, pieces: 0, kept: 0, reasons: [] };
     if (rings.change !== undefined || hasTooFewCopies(rings)) return total;
     await server.drained(topology.epoch);
-    const foreign = await this.#foreign(topology);
     let isHidden = false;
-    for (let at = 0; at < foreign.length; at += this.#partitionsMax) {
-      const kept = await this.#handOff(foreign.slice(at, at + this.#partitionsMax), topology, total, signal);
+    for await (const kept of this.#handOff(await this.#foreign(topology), topology, total, signal)) {
       total.kept += kept.length;
       isHidden ||= kept.some((partition) => this.#isHidden(partition, topology));
     }
     if (isHidden) return total;
     for (const { ring, uncleared } of rings.past) {
       if (!uncleared.includes(nodeId)) continue;
+      // A broker that has left may be stopped now. What returned at a later start could undo the deletes that it has missed.
+      await store.persistRemovals();
       await propose({ kind: "cleared", epoch: ring.epoch, nodeId, atMs: clusterTimeMs() });
     }
     return total;
   }
 
-  /** Hands partitions to their owners and removes them locally. @returns the partitions that still have local data */
-  async #handOff(
+  /** Hands partitions to their owners and removes them locally. Yields the partitions that still have local data. */
+  async *#handOff(
     partitions: readonly Partition[],
     topology: Topology,
-    total: { partitions: number; pieces: number; reasons: string[] },
+    total: Totals,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<readonly Partition[]> {
+    const { clock, breathe, isHeard = () => true } = this.#deps;
+    const waiting: Delivery[] = [];
+    const mustRemove = (): boolean =>
+      waiting.length > 0 &&
+      (waiting[0]!.dueMs <= clock.now() ||
+        waiting.reduce((sum, { pieces }) => sum + pieces, 0) > waitingPiecesMax);
+    for (let at = 0; at < partitions.length; at += this.#partitionsMax) {
+      const bySilentOwner = Map.groupBy(partitions.slice(at, at + this.#partitionsMax), (one) =>
+        topology.inForce.owners(one.hostId, one.blockStartMs).find((id) => !isHeard(id)),
+      );
+      for (const [owner, kept] of bySilentOwner) {
+        if (owner === undefined) continue;
+        noteReason(total, `${owner} does not answer heartbeats`);
+        yield kept;
+      }
+      const { verified, kept } = await this.#verifyAll(
+        bySilentOwner.get(undefined) ?? [],
+        topology,
+        total,
+        signal,
+      );
+      yield kept;
+      const pieces = verified.reduce((sum, { ids }) => sum + ids.length, 0);
+      if (verified.length > 0) waiting.push({ parts: verified, pieces, dueMs: clock.now() + this.#graceMs });
+      while (mustRemove()) yield await this.#remove(waiting.shift()!, topology, total, signal);
+      await breathe?.();
+    }
+    for (const delivery of waiting) yield await this.#remove(delivery, topology, total, signal);
+  }
+
+  /** Waits for the end of the grace period, and removes the acknowledged pieces. @returns the partitions that still have local data */
+  async #remove(
+    { parts, dueMs }: Delivery,
+    { epoch }: Topology,
+    total: Totals,
     signal: AbortSignal | undefined,
   ): Promise<Partition[]> {
     const { book, store, clock } = this.#deps;
-    await store.flushPartitions(partitions).catch((error: unknown) => {
-      // The owners get their copies even while this store cannot be written to.
-      if (!(error instanceof StoreError)) throw error;
-    });
-    const { verified, kept } = await this.#verifyAll(partitions, topology, total, signal);
-    if (verified.length > 0) await sleep(clock, this.#graceMs, signal);
-    for (const { partition, ids } of verified) {
+    if (dueMs > clock.now()) await sleep(clock, dueMs - clock.now(), signal);
+    const kept: Partition[] = [];
+    for (let at = 0; at < parts.length; at += this.#groupMax) {
+      signal?.throwIfAborted();
       // The receipts came from the owners under this ring. Under a newer ring, readers may ask members that lack the data.
-      if (book.epoch !== topology.epoch) return [...kept, ...verified.map((each) => each.partition)];
-      const { removed, left } = await book.underWay.run(topology.epoch, () =>
-        store.removePieces(partition, ids),
-      );
-      total.pieces += removed;
-      total.partitions++;
-      if (left > 0) kept.push(partition);
+      if (book.epoch !== epoch) return [...kept, ...parts.slice(at).map(({ partition }) => partition)];
+      const group = parts.slice(at, at + this.#groupMax);
+      const removals = await book.underWay.run(epoch, () => store.removeParts(group));
+      for (const [i, { removed, left }] of removals.entries()) {
+        total.pieces += removed;
+        total.partitions++;
+        if (left > 0) kept.push(group[i]!.partition);
+      }
     }
     return kept;
   }
@@ -201,22 +250,23 @@ export class PartitionHandoff {
     topology: Topology,
     total: { reasons: string[] },
     signal: AbortSignal | undefined,
-  ): Promise<{ verified: OwnPart[]; kept: Partition[] }> {
-    const verified: OwnPart[] = [];
+  ): Promise<{ verified: NamedPart[]; kept: Partition[] }> {
+    const verified: NamedPart[] = [];
     const kept: Partition[] = [];
     const keep = (error: unknown, ...those: Partition[]): void => {
       if (!(error instanceof ReplicationError || error instanceof StoreError)) throw error;
-      if (total.reasons.length < reasonsMax) total.reasons.push(error.message);
+      noteReason(total, error.message);
       kept.push(...those);
     };
     const ownersOf = ({ hostId, blockStartMs }: Partition) =>
       topology.inForce.owners(hostId, blockStartMs).filter((id) => id !== this.#deps.nodeId);
     const groups = groupPartitions(partitions, ownersOf, this.#groupMax);
     await atOnce(this.#groupsAtOnce, groups, async ({ nodeIds: owners, partitions: group }) => {
-      let parts: OwnPart[] = [];
+      let parts: NamedPart[] = [];
       for (const partition of group) {
         try {
-          parts.push(await OwnPart.of(partition, this.#deps.store.pieces(partition)));
+          const { ids } = await OwnPart.of(partition, this.#deps.store.pieces(partition));
+          parts.push({ partition, ids });
         } catch (error) {
           keep(error, partition);
         }
@@ -230,28 +280,26 @@ export class PartitionHandoff {
   /** Sends an owner what it lacks. @returns the parts that it has acknowledged */
   async #offerTo(
     owner: string,
-    parts: readonly OwnPart[],
+    parts: readonly NamedPart[],
     epoch: number,
     keep: (error: unknown, ...partitions: Partition[]) => void,
     signal: AbortSignal | undefined,
-  ): Promise<OwnPart[]> {
+  ): Promise<NamedPart[]> {
     const { copier } = this.#deps;
-    const acknowledged: OwnPart[] = [];
     try {
       const receipts = await copier.receipts(owner, parts, { epoch, signal });
-      for (const [i, part] of parts.entries()) {
-        try {
-          await copier.give(owner, part, receipts[i]!, { epoch, signal });
-          acknowledged.push(part);
-        } catch (error) {
-          keep(error, part.partition);
-        }
-      }
+      const failures = await copier.give(owner, parts, receipts, { epoch, signal });
+      for (const [{ partition }, error] of failures) keep(error, partition);
+      return parts.filter((part) => !failures.has(part));
     } catch (error) {
       keep(error, ...parts.map(({ partition }) => partition));
+      return [];
     }
-    return acknowledged;
   }
+}
+
+function noteReason({ reasons }: Pick<Totals, "reasons">, reason: string): void {
+  if (reasons.length < reasonsMax && !reasons.includes(reason)) reasons.push(reason);
 }
 
 /**

@@ -109,10 +109,16 @@ export interface PulledPart {
   readonly pieces: readonly Piece[];
 }
 
-/** Pieces for the receiver to store, regardless of the host's series limit. */
-export interface GiveRequest extends OfEpoch {
+/** Some pieces of a partition. */
+export interface GivenPart {
   readonly partition: Partition;
   readonly pieces: readonly Piece[];
+}
+
+/** Pieces for the receiver to store, regardless of the host's series limit. */
+export interface GiveRequest extends OfEpoch {
+  /** At least one, and each of another partition. */
+  readonly parts: readonly GivenPart[];
 }
 
 /** Confirms which of the listed pieces a member has on disk. */
@@ -160,8 +166,11 @@ export interface Peer {
   pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>>;
   /** Returns which of the listed pieces are on disk. */
   receipts(request: PartsRequest): Promise<PeerReply<readonly Receipt[]>>;
-  /** Stores pieces, and answers when they are on disk. */
-  give(request: GiveRequest): Promise<PeerReply<Receipt>>;
+  /**
+   * Stores pieces, and answers when they are on disk. A part that could not be stored has an empty receipt, unless all have failed.
+   * A member of 0.5.0 answers only for the first part.
+   */
+  give(request: GiveRequest): Promise<PeerReply<readonly Receipt[]>>;
   /** Lists time ranges in which partitions may lack samples. */
   losses(request: OfEpoch): Promise<PeerReply<readonly TimeRange[]>>;
 }

@@ -123,18 +123,21 @@ export class ReplicaServer implements Peer, ReadPeer {
     );
   }
 
-  async give({ epoch, partition, pieces }: GiveRequest): Promise<PeerReply<Receipt>> {
+  async give({ epoch, parts }: GiveRequest): Promise<PeerReply<readonly Receipt[]>> {
     const refusal = await this.#refusal(epoch, false);
     if (refusal !== undefined) return refusal;
-    return this.#runWrite(
-      epoch,
-      [{ hostId: partition.hostId, timestampMs: partition.blockStartMs }],
-      async () => {
-        await this.#store.addPieces(partition, pieces);
-        const { high, low } = sumOf(pieces.map(contentIdOf));
-        return { held: pieces.length, sumHigh: high, sumLow: low, lacking: [] };
-      },
-    );
+    const written = parts.map(({ partition }) => ({ ...partition, timestampMs: partition.blockStartMs }));
+    return this.#runWrite(epoch, written, async () => {
+      // Concurrent parts share the syncs of the disk.
+      const results = await Promise.allSettled(
+        parts.map(({ partition, pieces }) => this.#store.addPieces(partition, pieces)),
+      );
+      const failures = results.filter((result) => result.status === "rejected");
+      if (failures.length === parts.length) throw failures[0]?.reason;
+      return parts.map(({ pieces }, i) =>
+        receiptOf(results[i]!.status === "fulfilled" ? pieces.map(contentIdOf) : [], []),
+      );
+    });
   }
 
   async *scan(request: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns>> {
@@ -218,7 +221,7 @@ export class ReplicaServer implements Peer, ReadPeer {
 
   async pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>> {
     let bytes = 0;
-    const read = (partition: Partition) => this.#store.pieces(partition);
+    const read = ({ partition }: NamedPart) => this.#store.pieces(partition);
     return this.#answerParts(request, read, async ({ ids }, stored) => {
       const known = new Set(ids.map(contentKey));
       const manifest: ContentId[] = [];
@@ -234,14 +237,13 @@ export class ReplicaServer implements Peer, ReadPeer {
   }
 
   async receipts(request: PartsRequest): Promise<PeerReply<readonly Receipt[]>> {
-    const read = (partition: Partition) => readablePart(this.#store, partition);
+    const read = ({ partition, ids }: NamedPart) => readablePart(this.#store, partition, ids);
     return this.#answerParts(request, read, async ({ ids }, stored) => {
       const there = new Set<string>();
       for await (const piece of stored) there.add(contentKey(piece));
       const held = ids.filter((id) => there.has(contentKey(id)));
-      const { high, low } = sumOf(held);
       const lacking = ids.filter((id) => !there.has(contentKey(id)));
-      return { held: held.length, sumHigh: high, sumLow: low, lacking };
+      return receiptOf(held, lacking);
     });
   }
 
@@ -271,14 +273,14 @@ export class ReplicaServer implements Peer, ReadPeer {
   /** Answers for each partition in order, until the bytes read fill a message or `partsMsMax` has passed. */
   async #answerParts<Value>(
     { epoch, parts, bytesMax }: PartsRequest,
-    read: (partition: Partition) => AsyncIterable<Piece>,
+    read: (part: NamedPart) => AsyncIterable<Piece>,
     answer: (part: NamedPart, stored: AsyncIterable<Piece>) => Promise<Value>,
   ): Promise<PeerReply<readonly Value[]>> {
     const refusal = await this.#refusal(epoch, false);
     if (refusal !== undefined) return refusal;
     let bytes = 0;
-    const counted = async function* (partition: Partition): AsyncGenerator<Piece> {
-      for await (const piece of read(partition)) {
+    const counted = async function* (part: NamedPart): AsyncGenerator<Piece> {
+      for await (const piece of read(part)) {
         bytes += piece.bytes.length;
         yield piece;
       }
@@ -286,7 +288,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     const answers: Value[] = [];
     const untilMs = this.#clock.now() + partsMsMax;
     for (const part of parts) {
-      answers.push(await answer(part, counted(part.partition)));
+      answers.push(await answer(part, counted(part)));
       if (bytes >= bytesMax || this.#clock.now() >= untilMs) break;
     }
     return this.#ok(answers);
@@ -345,4 +347,9 @@ export class ReplicaServer implements Peer, ReadPeer {
   #unavailable(reason: string): PeerReply<never> {
     return { status: "unavailable", epoch: this.#book.epoch, reason, retryDelayMs: 1_000 };
   }
+}
+
+function receiptOf(held: readonly ContentId[], lacking: readonly ContentId[]): Receipt {
+  const { high, low } = sumOf(held);
+  return { held: held.length, sumHigh: high, sumLow: low, lacking };
 }

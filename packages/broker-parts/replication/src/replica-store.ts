@@ -12,7 +12,7 @@ import type {
 /** The result of removing pieces. */
 export interface Removal {
   readonly removed: number;
-  /** The number of pieces that remain in the partition. */
+  /** The estimated number of pieces that remain in the partition. It is 0 only if none does. */
   readonly left: number;
 }
 
@@ -23,18 +23,24 @@ export interface ReplicaStore extends Appender, Querier, HostReader {
   /**
    * Reads all pieces of a partition. Receipts are based on them, so they must be as durable as an acknowledged write.
    *
+   * @param among - the only pieces that the caller needs; the store may leave out others
    * @throws {StoreError} STORE_CORRUPT if some pieces are unreadable, after yielding all readable ones
    */
-  pieces(partition: Partition): AsyncIterable<Piece>;
+  pieces(partition: Partition, among?: readonly PieceName[]): AsyncIterable<Piece>;
   /** Stores pieces of a partition, regardless of the host's series limit. Rejects unless all are durable. */
   addPieces(partition: Partition, pieces: readonly Piece[]): Promise<void>;
   /**
    * Removes exactly the named pieces, and nothing that was written since. Data that has been repacked under another name in the
-   * meantime is kept. The removal is durable when the promise resolves.
+   * meantime is kept. Queries may still find removed samples, and these may return when the store is opened again, but `partitions`,
+   * `pieces` and `read` do not list what is going to disappear.
+   *
+   * @returns one result for each part
    */
-  removePieces(partition: Partition, names: readonly PieceName[]): Promise<Removal>;
-  /** Flushes partitions so that their pieces get their final content ids. It is called before pieces are listed for removal. */
-  flushPartitions(partitions: readonly Partition[]): Promise<void>;
+  removeParts(
+    parts: readonly { readonly partition: Partition; readonly ids: readonly PieceName[] }[],
+  ): Promise<readonly Removal[]>;
+  /** Makes sure that nothing returns of what {@link removeParts} has removed so far. It may cost a flush. */
+  persistRemovals(): Promise<void>;
   /** Returns the result of `partitionChecksum`, if the store can provide it more cheaply. */
   cachedChecksum(partition: Partition, breathe?: () => Promise<void>): Promise<string | undefined>;
   /**
@@ -52,9 +58,10 @@ export interface ReplicaStore extends Appender, Querier, HostReader {
 export async function* readablePart(
   store: Pick<ReplicaStore, "pieces">,
   partition: Partition,
+  among?: readonly PieceName[],
 ): AsyncGenerator<Piece> {
   try {
-    yield* store.pieces(partition);
+    yield* store.pieces(partition, among);
   } catch (error) {
     if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
   }

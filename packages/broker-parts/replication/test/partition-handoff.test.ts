@@ -1,7 +1,7 @@
 import type { ClusterCommand } from "@mon/cluster";
-import { blockMs, blockStart } from "@mon/store";
-import { expect, it } from "vitest";
-import { PartitionHandoff } from "../src/partition-handoff.ts";
+import { blockMs, blockStart, StoreError } from "@mon/store";
+import { expect, it, vi } from "vitest";
+import { PartitionHandoff, type PartitionHandoffOptions } from "../src/partition-handoff.ts";
 import { Topology } from "../src/topology.ts";
 import { partitionOf, pieceOf } from "./sim/sim-store.ts";
 import { atMs, Bench, changing, firstReply, report, ringsOf, silence } from "./support.ts";
@@ -15,11 +15,16 @@ const [first, second, stranger] = new Topology(rings).forWrites.candidates(hostI
   string,
 ];
 
-function handoffOf(bench: Bench, nodeId: string, retentionMs?: number): PartitionHandoff {
+function handoffOf(
+  bench: Bench,
+  nodeId: string,
+  options?: PartitionHandoffOptions,
+  isHeard?: (id: string) => boolean,
+): PartitionHandoff {
   const { book, server, copier, clock, proposed, store } = bench.broker(nodeId);
   const propose = async (command: ClusterCommand): Promise<void> => void proposed.push(command);
   const deps = { nodeId, book, server, copier, clock, store, propose, clusterTimeMs: () => atMs };
-  return new PartitionHandoff(deps, retentionMs === undefined ? {} : { retentionMs });
+  return new PartitionHandoff({ ...deps, isHeard }, options);
 }
 
 it("R25: what a member holds for others is sent to all owners, and removed after their receipts", async () => {
@@ -50,6 +55,64 @@ it("R25: what an owner does not acknowledge is kept", async () => {
   bench.instead.set(second, { receipts: async () => ({ status: "ok", epoch: 1, value: [some] }) });
   expect(await bench.settle(handoffOf(bench, stranger).sweep())).toMatchObject({ pieces: 0, kept: 1 });
   expect(bench.broker(stranger).store.has(fragment)).toBe(true);
+});
+
+/** Reports of hosts that have the same owners, in the same order. */
+const fleet = Array.from({ length: 400 }, (_, i) => report(`device-${i}`, atMs))
+  .filter((one) => new Topology(rings).inForce.owners(one.hostId, atMs).join() === `${first},${second}`)
+  .slice(0, 6);
+
+async function benchWithFleet(): Promise<Bench> {
+  const bench = new Bench("abcd", rings);
+  await bench.settle(bench.broker(stranger).store.write(fleet));
+  return bench;
+}
+
+const heldBy = (bench: Bench, id: string): number =>
+  fleet.filter((one) => bench.broker(id).store.has(one)).length;
+
+it("R25: many partitions share one message to each owner, and one removal", async () => {
+  const bench = await benchWithFleet();
+  const gives = [first, second].map((id) => vi.spyOn(bench.broker(id).server, "give"));
+  const removal = vi.spyOn(bench.broker(stranger).store, "removeParts");
+  expect(await bench.settle(handoffOf(bench, stranger).sweep())).toMatchObject({ partitions: 6, kept: 0 });
+  for (const spy of [...gives, removal]) expect(spy).toHaveBeenCalledOnce();
+  expect([first, second, stranger].map((id) => heldBy(bench, id))).toEqual([6, 6, 0]);
+});
+
+it("R25: an owner of 0.5.0, which stores only the first partition of a message, gets all of them", async () => {
+  const bench = await benchWithFleet();
+  const { server } = bench.broker(first);
+  bench.instead.set(first, { give: ({ epoch, parts }) => server.give({ epoch, parts: parts.slice(0, 1) }) });
+  await bench.settle(handoffOf(bench, stranger).sweep());
+  expect([first, second, stranger].map((id) => heldBy(bench, id))).toEqual([6, 6, 0]);
+});
+
+it("R25: a partition that an owner cannot store is kept, and does not hold up the others of its message", async () => {
+  const bench = await benchWithFleet();
+  const refuse = vi.spyOn(bench.broker(second).store, "addPieces");
+  refuse.mockRejectedValueOnce(new StoreError("STORE_UNAVAILABLE", "no room"));
+  expect(await bench.settle(handoffOf(bench, stranger).sweep())).toMatchObject({ partitions: 5, kept: 1 });
+  expect([second, stranger].map((id) => heldBy(bench, id))).toEqual([5, 1]);
+  refuse.mockRejectedValueOnce(new StoreError("STORE_UNAVAILABLE", "no room"));
+  expect(await bench.settle(handoffOf(bench, stranger).sweep())).toMatchObject({ reasons: ["no room"] });
+});
+
+it("R25: further partitions are sent during a grace period, and each waits for its own", async () => {
+  const bench = await benchWithFleet();
+  const sweep = handoffOf(bench, stranger, { partitionsMax: 2 }).sweep();
+  await bench.advance(9_000);
+  expect([second, stranger].map((id) => heldBy(bench, id))).toEqual([6, 6]);
+  await bench.advance(3_000);
+  expect(heldBy(bench, stranger)).toBe(0);
+  await bench.settle(sweep);
+});
+
+it("R25: the partitions of a silent owner are kept without a call", async () => {
+  const bench = await benchWithFleet();
+  const result = await bench.settle(handoffOf(bench, stranger, {}, (id) => id !== second).sweep());
+  expect(result).toMatchObject({ pieces: 0, kept: 6, reasons: [`${second} does not answer heartbeats`] });
+  expect(bench.calls).toEqual([]);
 });
 
 it("R24: what arrives after the manifest was made outlives the removal", async () => {
@@ -85,6 +148,9 @@ it("R25: a past ring is cleared when nothing is left that only its readers would
   await bench.settle(handoffOf(bench, "e").sweep());
   expect(bench.broker("e").proposed).toEqual([]);
   bench.instead.clear();
+  vi.spyOn(bench.broker("e").store, "persistRemovals").mockRejectedValueOnce(new Error("no flush"));
+  await expect(bench.settle(handoffOf(bench, "e").sweep())).rejects.toThrow("no flush");
+  expect(bench.broker("e").proposed).toEqual([]);
   await bench.settle(handoffOf(bench, "e").sweep());
   expect(bench.broker("e").proposed).toMatchObject([{ kind: "cleared", epoch: 1, nodeId: "e" }]);
 });
@@ -101,10 +167,12 @@ it("R25: a broker that was away takes part in copying first, and in writes and r
   expect(await bench.settle(firstReply(server, 1))).toMatchObject({
     status: "unavailable",
   });
-  const given = await bench.settle(server.give({ epoch: 1, partition, pieces: [pieceOf(fragment)] }));
+  const given = await bench.settle(
+    server.give({ epoch: 1, parts: [{ partition, pieces: [pieceOf(fragment)] }] }),
+  );
   expect(given).toMatchObject({
     status: "ok",
-    value: { held: 1, sumHigh: fragment.idHigh, sumLow: fragment.idLow },
+    value: [{ held: 1, sumHigh: fragment.idHigh, sumLow: fragment.idLow }],
   });
   const parts = [{ partition, ids: [] }];
   expect(await bench.settle(server.pull({ epoch: 1, parts, bytesMax: 100 }))).toMatchObject({
@@ -123,7 +191,7 @@ it("R26: what is past retention is left to the store", async () => {
     (id) => !new Topology(rings).inForce.owners(hostId, old.timestampMs).includes(id),
   )!;
   await bench.settle(bench.broker(holder).store.write([old]));
-  expect(await bench.settle(handoffOf(bench, holder, 5 * blockMs).sweep())).toMatchObject({
+  expect(await bench.settle(handoffOf(bench, holder, { retentionMs: 5 * blockMs }).sweep())).toMatchObject({
     pieces: 0,
     kept: 0,
   });

@@ -1,6 +1,6 @@
 import type { SequentialMap } from "@mon/base/internal";
 import { type Fragment, type Partition, StoreError } from "@mon/store";
-import type { Catalogue, Expiry, PackResult, Piece, PieceName } from "@mon/store/internal";
+import type { Catalogue, Expiry, PackResult, Piece } from "@mon/store/internal";
 import { BatchLog } from "./database/batch-log.ts";
 import type { Database } from "./database/database.ts";
 import { endOfSpace, hostKey, singleKey, space } from "./database/key.ts";
@@ -13,7 +13,7 @@ import { Trimmer } from "./expiry/trimmer.ts";
 import { failureOf } from "./failure.ts";
 import { Generation } from "./head/generation.ts";
 import { Head } from "./head/head.ts";
-import { assertHostId, blockEnd } from "./host-blocks.ts";
+import { assertHostId } from "./host-blocks.ts";
 import { HostCache } from "./hosts/host-cache.ts";
 import { writeHosts } from "./hosts/host-writer.ts";
 import { StoredHosts } from "./hosts/stored-hosts.ts";
@@ -27,18 +27,13 @@ import type { LevelStoreOptions } from "./options.ts";
 import { importChunks } from "./partitions/chunk-import.ts";
 import { PartitionCache } from "./partitions/partition-cache.ts";
 import { isInHead } from "./partitions/partition-chunks.ts";
-import {
-  type RemovalDeps,
-  type RemovalResult,
-  removeFromChunks,
-  removeFromSegments,
-} from "./partitions/removal.ts";
+import { type NamedPieces, type RemovalResult, removeParts } from "./partitions/removal.ts";
 import { Reads } from "./reads.ts";
 import { type Recovered, recover } from "./recovery.ts";
 import { Resumption } from "./retirement/resumption.ts";
 import type { RetiredReadDeps } from "./retirement/retired-reads.ts";
 import { policyOf, Retirer } from "./retirement/retirer.ts";
-import { damagedSegmentName, hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
+import { damagedSegmentName, putSegment, type SegmentList } from "./segments/segment-list.ts";
 import type { DeleteHistory } from "./sharing/delete-history.ts";
 import { Peers } from "./sharing/peers.ts";
 import { openLog, Session } from "./sharing/session.ts";
@@ -568,48 +563,45 @@ export class Contents {
     });
   }
 
-  /** Flushes the head if it has samples of some partitions; see `LevelStore.flushPartitions`. */
+  /** Flushes the head if it has samples of some partitions. */
   async flushPartitions(partitions: readonly Partition[]): Promise<void> {
     if (partitions.some((partition) => isInHead(this.journal.head, partition))) await this.#afterFlush();
   }
 
-  /** Removes exactly what is named; see `LevelStore.removePieces`. */
-  async removePieces(
-    reading: Pick<RemovalDeps, "maxSliceSamples">,
-    partition: Partition,
-    names: readonly PieceName[],
-  ): Promise<RemovalResult> {
-    const { database, journal } = this;
-    const { hostId, blockStartMs } = partition;
-    const inMemory = (): number => {
-      const { list, release } = journal.head.fragmentsOf(hostId, blockStartMs, blockEnd(blockStartMs));
-      release();
-      return list.timestampsMs.length;
-    };
-    if (inMemory() > 0) await this.#afterFlush();
-    const deps = { ...reading, database, batches: this.batches, now: this.#deps.now };
-    const fromChunks = (): Promise<RemovalResult> =>
-      this.#exclusively(() => removeFromChunks(deps, partition, names));
-    return await this.merger.remove(partition, async (segments, hide) => {
-      const ofSegments = await removeFromSegments(this.partitionCache, segments, partition, names, hide);
-      if (
-        ofSegments.removed > 0 &&
-        blockStartMs <= (this.catalogue.retired.get(hostId)?.untilMs ?? Number.NaN)
-      ) {
-        await this.#cache.use(hostId, () => {
-          this.catalogue.retired.get(hostId)?.invalidateCount();
-          noteChange(this.#hosts, hostId);
-        });
-      }
-      const ofChunks = await fromChunks();
-      // New reports of the partition may be in the head, or may have been flushed to new segments meanwhile.
-      const later =
-        inMemory() +
-        this.segments.all.filter((one) => hourBitOf(one, partition) !== 0 && !segments.includes(one)).length;
-      return {
-        removed: ofSegments.removed + ofChunks.removed,
-        left: ofSegments.left + ofChunks.left + later,
-      };
+  /** Removes exactly what is named; see `EngineStore.removeParts`. */
+  removeParts(parts: readonly NamedPieces[]): Promise<RemovalResult[]> {
+    const { database, journal, segments, partitionCache, batches, merger } = this;
+    const { now, options } = this.#deps;
+    return removeParts(
+      {
+        database,
+        head: journal.head,
+        chunkFilter: merger.chunkFilter,
+        segments,
+        partitionCache,
+        batches,
+        merger,
+        now,
+        maxSliceSamples: options.maxSliceSamples,
+        exclusively: (task) => this.#exclusively(task),
+        onHidden: (partition) => this.#recountRetired(partition),
+      },
+      parts,
+    );
+  }
+
+  /** Flushes the generations from which fragments were removed. */
+  async persistRemovals(): Promise<void> {
+    if (this.journal.head.generations.some(({ hasRemovedEntries }) => hasRemovedEntries))
+      await this.#flushGenerations(({ hasRemovedEntries }) => hasRemovedEntries);
+  }
+
+  /** Invalidates the count of a host's retired series, if they may have had samples in a partition that is gone. */
+  async #recountRetired({ hostId, blockStartMs }: Partition): Promise<void> {
+    if (!(blockStartMs <= (this.catalogue.retired.get(hostId)?.untilMs ?? Number.NaN))) return;
+    await this.#cache.use(hostId, () => {
+      this.catalogue.retired.get(hostId)?.invalidateCount();
+      noteChange(this.#hosts, hostId);
     });
   }
 

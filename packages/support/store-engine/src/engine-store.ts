@@ -72,6 +72,7 @@ import {
   storedChecksum,
 } from "./partitions/partition-export.ts";
 import { listPartitions } from "./partitions/partition-list.ts";
+import type { NamedPieces, RemovalResult } from "./partitions/removal.ts";
 import { literalsOf } from "./query/part-filter.ts";
 import { Reads } from "./reads.ts";
 import { latestWithRetired } from "./retirement/retired-reads.ts";
@@ -532,10 +533,11 @@ export abstract class EngineStore extends BaseStore {
    * Yields a partition in the form in which it is copied to other stores: the segments' samples as new chunks, unconverted
    * chunks as they are, and the journal's samples as fragments in time order.
    *
+   * @param among - the only pieces that the caller needs; others may be left out
    * @throws {StoreError} STORE_CORRUPT after all readable pieces, when some are not
    */
-  pieces(partition: Partition): AsyncGenerator<Piece> {
-    return this.#export(partition, exportPieces);
+  pieces(partition: Partition, among?: readonly PieceName[]): AsyncGenerator<Piece> {
+    return this.#export(partition, (deps) => exportPieces(deps, partition, among));
   }
 
   override async *exportChunks(partitions: readonly Partition[]): AsyncGenerator<ExportedChunk> {
@@ -588,12 +590,7 @@ export abstract class EngineStore extends BaseStore {
     );
   }
 
-  /**
-   * Flushes the journal if it has samples of some partitions. A flush renames their pieces, so pieces that were named before it cannot
-   * be removed.
-   *
-   * @throws {StoreError} STORE_UNAVAILABLE
-   */
+  /** Flushes the journals of all processes if one has samples of some partitions. @throws {StoreError} STORE_UNAVAILABLE */
   async flushPartitions(partitions: readonly Partition[]): Promise<void> {
     await this.#freeSpace((contents) => contents.flushPartitions(partitions));
   }
@@ -677,29 +674,30 @@ export abstract class EngineStore extends BaseStore {
   }
 
   /**
-   * Flushes a partition, and then removes exactly the named pieces among those that {@link pieces} returns. Samples whose piece
-   * has changed stay, for example because it was merged with other fragments or with later samples, and so do samples that
-   * arrived since. The catalogue keeps the series until they are trimmed or retire.
+   * Removes exactly the named pieces among those that {@link pieces} returns. Samples whose piece has changed stay, for example because
+   * it was flushed or merged, and so do samples that arrived since. The catalogue keeps the series until they are trimmed or retire.
    *
-   * @returns how many pieces were removed, and how many others are left
-   * @throws {StoreError} STORE_UNAVAILABLE; STORE_CORRUPT when not all of the partition can be read
+   * Fragments in the journal are removed by leaving them out of its next flush. Until then, queries still find them, and they return
+   * if the store is opened again.
+   *
+   * @returns for each part, how many pieces were removed, and whether others are left
+   * @throws {StoreError} STORE_UNAVAILABLE; STORE_CORRUPT when not all of a partition can be read
    */
-  async removePieces(
-    partition: Partition,
-    names: readonly PieceName[],
-  ): Promise<{ removed: number; left: number }> {
-    if (!isHostId(partition.hostId)) return { removed: 0, left: 0 };
-    const { maxSliceSamples } = this.#options;
-    await nextBackgroundTurn();
+  async removeParts(parts: readonly NamedPieces[]): Promise<readonly RemovalResult[]> {
     try {
       this.#assertOpen();
       // A removal writes little, and is allowed on a full disk.
-      return await this.#keeper.writable().removePieces({ maxSliceSamples }, partition, names);
+      return await this.#keeper.writable().removeParts(parts);
     } catch (error) {
       throw this.#readFailure(error);
     } finally {
       this.changes.noteAll();
     }
+  }
+
+  /** Flushes the journal if {@link removeParts} has removed fragments from it. @throws {StoreError} STORE_UNAVAILABLE */
+  async persistRemovals(): Promise<void> {
+    await this.#freeSpace((contents) => contents.persistRemovals());
   }
 
   async #writeAll(fragments: readonly Fragment[]): Promise<void> {

@@ -49,7 +49,7 @@ export interface CopyUpkeepDeps {
 
 const handOverPeriodMs = 1_000;
 const sweepPeriodMs = 60_000;
-/** A handoff flushes the store and exports partitions, so an overloaded broker skips up to this many sweeps in a row. */
+/** A handoff exports partitions, and its owners have to store them, so an overloaded broker skips up to this many sweeps in a row. */
 const skippedSweepsMax = 10;
 /** How often missing copies are sent to owners that have returned, in milliseconds. */
 const sharePeriodMs = 5_000;
@@ -104,7 +104,10 @@ export class CopyUpkeep {
       breathe: nextTurn,
       propose: rings.propose.bind(rings),
     };
-    this.#handoff = new PartitionHandoff({ ...shared, foreign: deps.foreign }, { retentionMs });
+    this.#handoff = new PartitionHandoff(
+      { ...shared, foreign: deps.foreign, isHeard: deps.isHeard },
+      { retentionMs },
+    );
     const { losses } = deps;
     const absentSinceMs = (): number | undefined => this.#pair.absentSinceMs;
     const audit = new LossAudit({ ...shared, losses, handoff: this.#handoff, absentSinceMs });

@@ -137,16 +137,18 @@ export class RemotePeer implements Peer, CataloguePeer {
     return replyOf(status, () => receipts.map(receiptOf));
   }
 
-  async give({ epoch, partition, pieces }: GiveRequest): Promise<PeerReply<Receipt>> {
-    const { status, receipt } = await this.#client.givePieces(
-      {
-        caller: this.#caller(epoch),
-        partition: partitionMessage(partition),
-        pieces: pieces.map(pieceMessage),
-      },
+  async give({ epoch, parts }: GiveRequest): Promise<PeerReply<readonly Receipt[]>> {
+    const [first, ...furtherParts] = parts.map(({ partition, pieces }) => ({
+      partition: partitionMessage(partition),
+      pieces: pieces.map(pieceMessage),
+    }));
+    const { status, receipt, furtherReceipts } = await this.#client.givePieces(
+      { caller: this.#caller(epoch), ...first!, furtherParts },
       { timeoutMs },
     );
-    return replyOf(status, () => receiptOf(receipt ?? create(ReplicaReceiptSchema)));
+    return replyOf(status, () =>
+      [receipt ?? create(ReplicaReceiptSchema), ...furtherReceipts].map(receiptOf),
+    );
   }
 
   async losses({ epoch }: OfEpoch): Promise<PeerReply<readonly TimeRange[]>> {

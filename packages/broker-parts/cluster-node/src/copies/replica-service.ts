@@ -127,13 +127,18 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       return reply.status === "ok" ? { status, receipts: reply.value.map(receiptMessage) } : { status };
     },
 
-    async givePieces({ caller, partition, pieces: messages }, context) {
-      const epoch = epochOf(caller, gate, context);
-      const pieces = messages.map(pieceOf);
-      const request = { epoch, partition: partitionOf(partition), pieces };
-      const reply = await withRoom(budget, pieces, () => server.give(request));
+    async givePieces(request, context) {
+      const epoch = epochOf(request.caller, gate, context);
+      const parts = [request, ...request.furtherParts].map(({ partition, pieces }) => ({
+        partition: partitionOf(partition),
+        pieces: pieces.map(pieceOf),
+      }));
+      const pieces = parts.flatMap((part) => part.pieces);
+      const reply = await withRoom(budget, pieces, () => server.give({ epoch, parts }));
       const status = statusMessage(reply);
-      return reply.status === "ok" ? { status, receipt: receiptMessage(reply.value) } : { status };
+      if (reply.status !== "ok") return { status };
+      const [receipt, ...furtherReceipts] = reply.value.map(receiptMessage);
+      return { status, receipt: receipt!, furtherReceipts };
     },
 
     async *listSeries(request, context) {

@@ -200,7 +200,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     seed: 1,
     plant: () => {
       const asked = method(Copier, "receipts", () => async (_, parts: readonly unknown[]) => parts);
-      const given = method(Copier, "give", () => async () => {});
+      const given = method(Copier, "give", () => async () => new Map());
       return () => {
         asked();
         given();

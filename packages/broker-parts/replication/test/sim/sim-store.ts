@@ -166,7 +166,13 @@ export class SimStore implements ReplicaStore, MarkedStore {
     return this.#memory.read(request);
   }
 
-  async flushPartitions(): Promise<void> {}
+  async removeParts(
+    parts: readonly { partition: Partition; ids: readonly PieceName[] }[],
+  ): Promise<Removal[]> {
+    return await Promise.all(parts.map(({ partition, ids }) => this.removePieces(partition, ids)));
+  }
+
+  async persistRemovals(): Promise<void> {}
 
   async cachedChecksum(): Promise<undefined> {}
 

@@ -20,7 +20,7 @@ export interface ClosedGeneration extends JournalMemory {
   readonly lasts: Int32Array;
 }
 
-/** Copies what a worker needs of a generation. @returns it with the memory that can be transferred */
+/** Copies what a worker needs of a generation, and unlinks the removed entries. @returns it with the memory that can be transferred */
 export async function closedOf(
   generation: Generation,
 ): Promise<{ closed: ClosedGeneration; memory: ArrayBuffer[] }> {
@@ -33,6 +33,11 @@ export async function closedOf(
   const previous = generation.previous.slice(0, count);
   const layouts = generation.layouts.slice(0, count);
   await nextTurn();
+  if (generation.hasRemovedEntries) {
+    for (let entry = 0; entry < count; entry++)
+      if (!generation.isRemoved(entry)) previous[entry] = generation.keptFrom(previous[entry]!);
+    await nextTurn();
+  }
   const closed = {
     buffers: generation.buffers.map(({ bytes }) => bytes),
     starts: generation.starts,
@@ -41,7 +46,7 @@ export async function closedOf(
     previous,
     layouts,
     hostIds: [...hosts.keys()].join("\n"),
-    lasts: Int32Array.from(hosts.values(), ({ last }) => last),
+    lasts: Int32Array.from(hosts.values(), ({ last }) => generation.keptFrom(last)),
   };
   const memory = [timestampsMs, places, previous, layouts, closed.lasts].map(({ buffer }) => buffer);
   return { closed, memory };

@@ -93,6 +93,8 @@ export class Generation {
   previous: Int32Array;
   /** Numbers of the fragments' layouts within the generation, 0 where it is not known. */
   layouts: Uint16Array;
+  /** One byte for each entry, which is 1 if it was removed. Entries beyond its end were not. */
+  #removed = new Uint8Array(0);
   #readers = 0;
   /** Called when the last reader unpins the generation. */
   #onUnread: (() => void) | undefined;
@@ -202,6 +204,31 @@ export class Generation {
     host.last = this.previous[--this.count]!;
   }
 
+  /**
+   * Leaves a durable entry out of {@link entriesOf} and of the flush, which must not have begun. It stays in the file and in the index of
+   * queries until then.
+   */
+  remove(entry: number): void {
+    if (entry >= this.#removed.length)
+      this.#removed = grown(this.#removed, new Uint8Array(this.timestampsMs.length));
+    this.#removed[entry] = 1;
+  }
+
+  isRemoved(entry: number): boolean {
+    return entry < this.#removed.length && this.#removed[entry] === 1;
+  }
+
+  /** Follows a host's chain from an entry to the first one that was not removed. */
+  keptFrom(entry: number): number {
+    let kept = entry;
+    while (kept !== none && this.isRemoved(kept)) kept = this.previous[kept]!;
+    return kept;
+  }
+
+  get hasRemovedEntries(): boolean {
+    return this.#removed.length > 0;
+  }
+
   #grow(): void {
     const capacity = 2 * this.timestampsMs.length;
     this.timestampsMs = grown(this.timestampsMs, new Float64Array(capacity));
@@ -228,15 +255,18 @@ export class Generation {
     endMs: number,
     count: number = this.durableCount,
   ): Generator<number> {
-    let entry = this.hosts.get(hostId)?.last ?? none;
-    for (; entry !== none; entry = this.previous[entry]!) {
+    let entry = this.keptFrom(this.hosts.get(hostId)?.last ?? none);
+    for (; entry !== none; entry = this.keptFrom(this.previous[entry]!)) {
       const timestampMs = this.timestampsMs[entry]!;
       if (entry < count && timestampMs >= startMs && timestampMs <= endMs) yield entry;
     }
   }
 }
 
-function grown<T extends Float64Array | Uint32Array | Int32Array | Uint16Array>(from: T, to: T): T {
+function grown<T extends Float64Array | Uint32Array | Int32Array | Uint16Array | Uint8Array>(
+  from: T,
+  to: T,
+): T {
   to.set(from);
   return to;
 }

@@ -1,6 +1,7 @@
 import type { Catalogue } from "@mon/store/internal";
 import { HeadHasher } from "../checksums/head-hasher.ts";
 import type { SampleSum } from "../checksums/sample-sum.ts";
+import { blockEnd } from "../host-blocks.ts";
 import type { PartFilter } from "../query/part-filter.ts";
 import type { GenerationEntries, HeadHosts, HostInHead } from "./entries.ts";
 import type { Generation, GenerationHost } from "./generation.ts";
@@ -112,7 +113,14 @@ class HeadIndex {
 
   checksums(hostId: string): Iterable<SampleSum> {
     const host = this.#numberOf(hostId);
-    return host === none ? [] : this.#hasher.checksums(host);
+    if (host === none) return [];
+    const generation = this.#generation;
+    const sums = this.#hasher.checksums(host);
+    if (!generation.hasRemovedEntries) return sums;
+    // A block that was handed off would otherwise make the copies of its host differ until the next flush.
+    return [...sums].filter(
+      ({ blockStartMs }) => !generation.entriesOf(hostId, blockStartMs, blockEnd(blockStartMs)).next().done,
+    );
   }
 
   #count(): void {

@@ -88,7 +88,41 @@ export class Head {
   /** The durable fragments of a host within a range, both ends included. */
   fragmentsOf(hostId: string, startMs: number, endMs: number): HeadFragments {
     const pinned = new PinnedHead(this.all);
-    return { list: pinned.fragmentsOf(hostId, startMs, endMs), release: () => pinned.release() };
+    return { list: pinned.locate(hostId, startMs, endMs).list, release: () => pinned.release() };
+  }
+
+  /**
+   * Removes fragments of a host from the active generation; see `Generation.remove`. An entry with columns stays unless all its rows are
+   * selected. Those of closed generations stay too, because their flush may have begun.
+   *
+   * @param selects - the bytes are valid until it resolves
+   * @returns the number of removed fragments
+   */
+  async removeFragments(
+    hostId: string,
+    { startMs, endMs }: TimeRange,
+    selects: (timestampMs: number, bytes: Uint8Array) => Promise<boolean>,
+  ): Promise<number> {
+    const generation = this.active;
+    const pinned = new PinnedHead([generation]);
+    const rowsOfEntry = new Map<number, number>();
+    try {
+      const { list, entries } = pinned.locate(hostId, startMs, endMs);
+      for (const [index, entry] of entries.entries()) {
+        if (await selects(list.timestampsMs[index]!, list.bytesAt(index)))
+          rowsOfEntry.set(entry, (rowsOfEntry.get(entry) ?? 0) + 1);
+      }
+    } finally {
+      pinned.release();
+    }
+    if (generation !== this.active) return 0;
+    let removed = 0;
+    for (const [entry, rows] of rowsOfEntry) {
+      if (rows < generation.timestampsOf(entry).length) continue;
+      generation.remove(entry);
+      removed += rows;
+    }
+    return removed;
   }
 }
 
@@ -115,7 +149,7 @@ class PinnedHead {
   }
 
   /** The fragments of a host within a range, both ends included. */
-  fragmentsOf(hostId: string, startMs: number, endMs: number): FragmentList {
+  locate(hostId: string, startMs: number, endMs: number): Located {
     const found: Found = { generations: [], entries: [], rows: [], timestampsMs: [] };
     let isSorted = true;
     for (let i = this.#generations.length - 1; i >= 0; i--) {
@@ -137,7 +171,7 @@ class PinnedHead {
     return this.#listOf(found, isSorted);
   }
 
-  #listOf({ generations: owners, entries, rows, timestampsMs }: Found, isSorted: boolean): FragmentList {
+  #listOf({ generations: owners, entries, rows, timestampsMs }: Found, isSorted: boolean): Located {
     const order = entries.map((_, index) => entries.length - 1 - index);
     // Stable, so that fragments of one timestamp stay in the order of writing.
     if (!isSorted) order.sort((a, b) => timestampsMs[a]! - timestampsMs[b]! || b - a);
@@ -150,18 +184,25 @@ class PinnedHead {
       const { offset, length, whole } = fragmentAt(found, entry);
       putPlace(places, index, buffer, { offset, length, whole: whole + rows[from]! });
     }
-    return new FragmentList({
+    const list = new FragmentList({
       timestampsMs: new Float64Array(order.map((from) => timestampsMs[from]!)),
       buffers: this.#buffers,
       starts: this.#starts,
       places,
     });
+    return { list, entries: order.map((from) => entries[from]!) };
   }
 
   /** Unpins the generations. Call it exactly once. */
   release(): void {
     for (const end of this.#unpin) end();
   }
+}
+
+interface Located {
+  readonly list: FragmentList;
+  /** The entry of each fragment in its generation. */
+  readonly entries: readonly number[];
 }
 
 /** Entries of generations, given by index, newest first. */

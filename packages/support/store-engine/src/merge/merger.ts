@@ -14,6 +14,7 @@ import { rangeOfSegment, rangeOfWindow, type SegmentInfo, segmentDamage } from "
 import type { SegmentOutput } from "../segments/segment-builder.ts";
 import {
   deleteSegment,
+  hasPartition,
   hourBitOf,
   mayEndBy,
   putRemoval,
@@ -21,7 +22,6 @@ import {
   type Segment,
   type SegmentList,
 } from "../segments/segment-list.ts";
-import { visibleHours } from "../segments/visibility.ts";
 import type { ChunkMaker } from "../threads/chunk-maker.ts";
 import type { WriteTimes } from "../write/write-times.ts";
 import { needsLabelIndex } from "./index-check.ts";
@@ -280,28 +280,36 @@ export class Merger {
   /**
    * Runs a removal while no segment is merged and no chunk converted.
    *
-   * @param task - receives the current segments, and a function that durably hides the partition in exactly those
+   * @param task - receives the current segments, and a function that durably hides partitions in exactly those
    */
   remove<T>(
-    partition: Partition,
-    task: (segments: readonly Segment[], hide: () => Promise<void>) => Promise<T>,
+    task: (
+      segments: readonly Segment[],
+      hide: (partitions: readonly Partition[]) => Promise<void>,
+    ) => Promise<T>,
   ): Promise<T> {
-    const { hostId } = partition;
     return this.#inLockedTurn(() => {
-      const segments = this.#deps.segments.all.filter((segment) => hourBitOf(segment, partition) !== 0);
-      return task(segments, async () => {
-        const having: Segment[] = [];
-        for (const segment of segments) {
-          const host = (await segment.readableDirectory())?.hosts.get(hostId);
-          if (host !== undefined && visibleHours(host, segment) & hourBitOf(segment, partition))
-            having.push(segment);
-        }
-        await this.#deps.batches.append((batch) => {
-          for (const segment of having) putRemoval(batch, segment, hostId, hourBitOf(segment, partition));
-        });
-        for (const segment of having) segment.remove(hostId, hourBitOf(segment, partition));
-      });
+      const segments = this.#deps.segments.all;
+      return task(segments, (partitions) => this.#hide(segments, partitions));
     });
+  }
+
+  async #hide(segments: readonly Segment[], partitions: readonly Partition[]): Promise<void> {
+    const removals: (readonly [Segment, hostId: string, hours: number])[] = [];
+    // A segment has one record for all hours of a host.
+    for (const [hostId, ofHost] of Map.groupBy(partitions, (partition) => partition.hostId)) {
+      for (const segment of segments) {
+        let hours = 0;
+        for (const partition of ofHost)
+          if (await hasPartition(segment, partition)) hours |= hourBitOf(segment, partition);
+        if (hours !== 0) removals.push([segment, hostId, hours]);
+      }
+    }
+    if (removals.length === 0) return;
+    await this.#deps.batches.append((batch) => {
+      for (const removal of removals) putRemoval(batch, ...removal);
+    });
+    for (const [segment, hostId, hours] of removals) segment.remove(hostId, hours);
   }
 
   /**

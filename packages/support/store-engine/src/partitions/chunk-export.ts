@@ -6,8 +6,9 @@ import { blockEnd } from "../host-blocks.ts";
 import { readFound } from "../query/read-found.ts";
 import { Search } from "../query/search.ts";
 import { pinView, type View } from "../query/select.ts";
+import { hasPartition } from "../segments/segment-list.ts";
 import { chunksOfPartition, isInHead } from "./partition-chunks.ts";
-import { type ExportDeps, exportRecords, mayHave, piecesInSegments } from "./partition-export.ts";
+import { type ExportDeps, exportRecords, piecesInSegments } from "./partition-export.ts";
 
 /**
  * Yields a partition as chunks for a backup. Unlike pieces, they need not be the same on all brokers, so nothing is folded: the pages
@@ -24,7 +25,7 @@ export async function* exportChunks(deps: ExportDeps, partition: Partition): Asy
   await using snapshot = chunkFilter.mayHave(partition) ? database.snapshot() : undefined;
 
   for (const segment of view.segments) {
-    if (!(await mayHave(segment, partition))) continue;
+    if (!(await hasPartition(segment, partition))) continue;
     for await (const { bytes } of piecesInSegments(deps, [segment], partition, { isSorted: false }))
       yield bytes;
   }

@@ -16,6 +16,8 @@ import { seriesOf } from "../segments/series-parts.ts";
 const memoryBytesMax = 8 * 1024 * 1024;
 /** The approximate memory of an extent, beyond its bytes. */
 const extentBytes = 250;
+/** Loading yields to the event loop after hosts with this much memory. */
+const turnBytes = 128 * 1024;
 
 interface Extent extends Encoded, Pick<FoundExtent, "deleted"> {
   readonly series: SeriesColumn["series"];
@@ -64,10 +66,11 @@ export class HostPages {
     const loaded = new Map<string, HostPages>();
     const search = await finding;
     if (search.missing.size > 0) return loaded;
+    const wanted = new Set(hostIds);
     const spans = new Set<Span>();
     let bytesLeft = memoryBytesMax;
     const fitting = [...search.hosts()].filter((found) => {
-      if (!hostIds.includes(found.hostId)) return false;
+      if (!wanted.has(found.hostId)) return false;
       const extents = search.extentsOf(found);
       const bytes = sizeOf(extents) + extentBytes * extents.length;
       if (bytes > bytesLeft) return false;
@@ -77,9 +80,13 @@ export class HostPages {
       return true;
     });
     const blocks = await segment.file.readSpans([...spans]);
+    let copiedBytes = 0;
     for (const found of fitting) {
       const pages = HostPages.#copy(search, found, blocks);
       if (pages !== undefined) loaded.set(found.hostId, pages);
+      copiedBytes += pages?.memoryBytes ?? 0;
+      if (copiedBytes < turnBytes) continue;
+      copiedBytes = 0;
       await nextTurn();
     }
     return loaded;

@@ -6,12 +6,19 @@ import { hourOf, rangeOfWindow } from "../segments/format.ts";
 import type { HostList } from "../segments/host-list.ts";
 import { hourBitOf, type Segment } from "../segments/segment-list.ts";
 import { visibleHours } from "../segments/visibility.ts";
+import { foldedPiece } from "./folded-piece.ts";
 import { HostPages } from "./host-pages.ts";
 
 /** The memory for the pages of the hosts that were exported last. Several peers copy several hosts at a time. */
 const pagesBytesMax = 32 * 1024 * 1024;
-/** Neighbouring hosts share blocks, so they are read together, up to this many hosts and bytes of the file. */
-const neighboursMax = { hosts: 8, bytes: 3 * 1024 * 1024 } as const;
+/**
+ * Neighbouring hosts share blocks, so they are read together, up to one of these numbers of hosts and bytes of the file. Small hosts take
+ * up to thirty times as much in memory as in the file.
+ */
+const neighboursMax = [
+  { hosts: 8, bytes: 3 * 1024 * 1024 },
+  { hosts: 256, bytes: 192 * 1024 },
+] as const;
 /** A search decodes all indexes of a segment, which in a large fleet exceed their cache. One search therefore serves many reads. */
 const searches = { reads: 8, bytesMax: 16 * 1024 * 1024 } as const;
 /** Checksums of later hours are precomputed up to this many samples. A peer waits for up to twenty checksums at a time. */
@@ -22,8 +29,8 @@ const entryBytes = 1_024;
 type Neighbours = ReadonlyMap<string, HostPages>;
 
 /**
- * Speeds up the export and the checksum of a partition that lies in a single segment, as nearly all closed ones do. Both methods return
- * undefined for other partitions, which have to be decoded and folded. Segments never change, so only an expiry invalidates entries.
+ * Speeds up the export of partitions from segments, and the checksum of one that lies in a single segment, as nearly all closed ones do. Both
+ * methods return undefined for a partition that needs a search of its own. Segments never change, so only an expiry invalidates entries.
  */
 export class PartitionCache {
   /** The checksums of a segment's partitions, indexed by host and hour of the window. An entry is 0 until it has been computed. */
@@ -45,16 +52,27 @@ export class PartitionCache {
     this.#limit = new FifoCache(pagesBytesMax);
   }
 
-  /** Returns the only piece that some pinned segments have of a partition. The other hours of its host cost no further reads. */
-  async piece(
+  /** Returns the pieces that some pinned segments have of a partition. Its neighbours and the other hours of its host cost no further reads. */
+  async pieces(
     segments: readonly Segment[],
     partition: Partition,
     isSorted = true,
-  ): Promise<Piece | undefined> {
-    const place = await onlyPlaceOf(segments, partition);
-    if (place === undefined) return undefined;
-    this.#followExpiry(place.segment);
-    return (await this.#neighboursOf(place)).get(partition.hostId)?.piece(place.hour, isSorted);
+  ): Promise<readonly Piece[] | undefined> {
+    const places = await placesOf(segments, partition);
+    if (places === undefined) return undefined;
+    const found: { readonly pages: HostPages; readonly hour: number }[] = [];
+    for (const place of places) {
+      this.#followExpiry(place.segment);
+      const pages = (await this.#neighboursOf(place)).get(partition.hostId);
+      if (pages === undefined) return undefined;
+      found.push({ pages, hour: place.hour });
+    }
+    const [first, second] = found;
+    if (first === undefined) return [];
+    const columns = found.map(({ pages, hour }) => pages.columns(hour));
+    const piece =
+      second === undefined ? first.pages.piece(first.hour, isSorted) : foldedPiece(partition, columns);
+    return piece && [piece];
   }
 
   /**
@@ -67,8 +85,8 @@ export class PartitionCache {
     partition: Partition,
     breathe: () => Promise<void>,
   ): Promise<string | undefined> {
-    const place = await onlyPlaceOf(segments, partition);
-    if (place === undefined) return undefined;
+    const [place, other] = (await placesOf(segments, partition)) ?? [];
+    if (place === undefined || other !== undefined) return undefined;
     const { segment, hour, hostIndex, hosts } = place;
     const { hours } = segment.info;
     this.#followExpiry(segment);
@@ -110,8 +128,10 @@ export class PartitionCache {
 
   #neighboursOf(place: Place): Promise<Neighbours> {
     const { segment, hosts } = place;
-    const fitting = Math.floor((neighboursMax.bytes * hosts.size) / segment.info.bytes);
-    const count = Math.max(1, Math.min(fitting, neighboursMax.hosts));
+    const fitting = neighboursMax.map((max) =>
+      Math.min(max.hosts, Math.floor((max.bytes * hosts.size) / segment.info.bytes)),
+    );
+    const count = Math.max(1, ...fitting);
     return cachedGroup(this.#pages, this.#limit, place, count, async (hostIds, hold) => {
       const finding = cachedGroup(
         this.#searches,
@@ -160,19 +180,19 @@ interface Place {
   readonly hosts: HostList;
 }
 
-/** Finds the segment that has a partition, unless there are several, or it is damaged or has tombstones. */
-async function onlyPlaceOf(segments: readonly Segment[], partition: Partition): Promise<Place | undefined> {
+/** Finds the segments that have a partition. @returns undefined if one of them is damaged or has tombstones */
+async function placesOf(segments: readonly Segment[], partition: Partition): Promise<Place[] | undefined> {
   const { hostId, blockStartMs } = partition;
   if (blockStart(hostId, blockStartMs) !== blockStartMs) return undefined;
-  let place: Place | undefined;
+  const places: Place[] = [];
   for (const segment of segments) {
     const bit = hourBitOf(segment, partition);
     const hosts = bit === 0 ? undefined : (await segment.readableDirectory())?.hosts;
     const host = hosts?.get(hostId);
     if (host === undefined || (visibleHours(host, segment) & bit) === 0) continue;
-    if (place !== undefined || segment.isDamaged || segment.tombstones.length > 0) return undefined;
+    if (segment.isDamaged || segment.tombstones.length > 0) return undefined;
     const hour = hourOf(blockStartMs) - segment.info.startHour;
-    place = { segment, hour, hostIndex: host.index, hosts: hosts! };
+    places.push({ segment, hour, hostIndex: host.index, hosts: hosts! });
   }
-  return place;
+  return places;
 }

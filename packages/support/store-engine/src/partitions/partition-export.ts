@@ -1,17 +1,17 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { nextBackgroundTurn } from "@mon/base/node";
 import { blockStart, type Fragment, fragmentId, type Partition, type TimeRange } from "@mon/store";
-import { fragmentsOfColumns, murmur3, type Piece } from "@mon/store/internal";
+import { fragmentsOfColumns, murmur3, type Piece, type PieceName } from "@mon/store/internal";
 import { readBlock } from "../chunks/block-reader.ts";
 import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import type { JoinedRecords } from "../chunks/joined-records.ts";
 import { joinOwn, recordsOfPartition } from "../chunks/stored-block.ts";
-import type { Database, Snapshot } from "../database/database.ts";
+import type { Database } from "../database/database.ts";
 import { FragmentList, nowhere } from "../head/fragment-list.ts";
 import type { Head } from "../head/head.ts";
 import { blockEnd } from "../host-blocks.ts";
 import { HostSegments } from "../query/host-segments.ts";
-import { hourBitOf, type Segment, type SegmentList } from "../segments/segment-list.ts";
+import { hasPartition, type Segment, type SegmentList } from "../segments/segment-list.ts";
 import type { PartitionCache } from "./partition-cache.ts";
 import { chunksOfPartition, isOnlyInSegments } from "./partition-chunks.ts";
 
@@ -31,45 +31,53 @@ export interface ExportDeps {
  * for each timestamp in chunks and segments.
  */
 export async function* exportPartition(deps: ExportDeps, partition: Partition): AsyncGenerator<Fragment> {
-  const view = viewOf(deps, partition);
-  try {
-    const records = await recordsOfPartition(deps.database, partition, deps.onDamage, view.snapshot);
-    const stored = await partitionInSegments(view.segments, partition);
-    for (const reason of stored.missing) deps.onDamage(reason);
-    yield* inOrder(
-      writtenFragments(partition.hostId, view.fragments),
-      exportRecords(deps, partition, records, stored),
-    );
-  } finally {
-    await view.release();
-  }
+  using view = viewOf(deps, partition);
+  await using snapshot = deps.database.snapshot();
+  const records = await recordsOfPartition(deps.database, partition, deps.onDamage, snapshot);
+  const stored = await partitionInSegments(view.segments, partition);
+  for (const reason of stored.missing) deps.onDamage(reason);
+  yield* inOrder(
+    writtenFragments(partition.hostId, view.fragments),
+    exportRecords(deps, partition, records, stored),
+  );
 }
 
-/** Yields a partition as pieces: the segments' samples as new chunks, the stored chunks unchanged, and the head's fragments. */
-export async function* exportPieces(deps: ExportDeps, partition: Partition): AsyncGenerator<Piece> {
-  const view = viewOf(deps, partition);
-  try {
-    await nextBackgroundTurn();
-    const chunks = deps.chunkFilter.mayHave(partition)
-      ? await chunksOfPartition(deps.database, partition, view.snapshot, deps.onDamage)
-      : [];
-    const given = new Set<string>();
+/**
+ * Yields a partition as pieces: the segments' samples as new chunks, the stored chunks unchanged, and the head's fragments.
+ *
+ * @param among - the segments are not read unless one of these may name a chunk
+ */
+export async function* exportPieces(
+  deps: ExportDeps,
+  partition: Partition,
+  among?: readonly PieceName[],
+): AsyncGenerator<Piece> {
+  await nextBackgroundTurn();
+  using view = viewOf(deps, partition);
+  await using snapshot = deps.chunkFilter.mayHave(partition) ? deps.database.snapshot() : undefined;
+  const chunks =
+    snapshot === undefined ? [] : await chunksOfPartition(deps.database, partition, snapshot, deps.onDamage);
+  const given = new Set<string>();
+  if (among === undefined || mayNameChunk(partition, among)) {
     for await (const piece of piecesInSegments(deps, view.segments, partition)) {
       given.add(fragmentId(piece));
       yield piece;
     }
-    // While a chunk is converted, or after it was received twice, a segment gives the same piece.
-    for (const { piece } of chunks) if (piece !== undefined && !given.has(fragmentId(piece))) yield piece;
-    const large = joinOwn(chunks.flatMap(({ entry, piece }) => (piece === undefined ? [entry] : [])));
-    const made = exportRecords(deps, partition, large);
-    for await (const { hostId: _, ...named } of inOrder(
-      writtenFragments(partition.hostId, view.fragments),
-      made,
-    ))
-      yield { kind: "fragment", ...named };
-  } finally {
-    await view.release();
   }
+  // While a chunk is converted, or after it was received twice, a segment gives the same piece.
+  for (const { piece } of chunks) if (piece !== undefined && !given.has(fragmentId(piece))) yield piece;
+  const large = chunks.flatMap(({ entry, piece }) => (piece === undefined ? [entry] : []));
+  const made = large.length === 0 ? [] : exportRecords(deps, partition, joinOwn(large));
+  for await (const { hostId: _, ...named } of inOrder(
+    writtenFragments(partition.hostId, view.fragments),
+    made,
+  ))
+    yield { kind: "fragment", ...named };
+}
+
+/** Whether any of some names has the timestamp that all chunks of a partition have. */
+export function mayNameChunk({ blockStartMs }: Partition, names: readonly PieceName[]): boolean {
+  return names.some(({ timestampMs }) => timestampMs === blockStartMs);
 }
 
 /** The pieces that some pinned segments have of a partition. Unless they are sorted, their ids may differ between brokers. */
@@ -79,9 +87,9 @@ export async function* piecesInSegments(
   partition: Partition,
   { isSorted = true }: { readonly isSorted?: boolean } = {},
 ): AsyncGenerator<Piece> {
-  const only = await partitionCache.piece(segments, partition, isSorted);
-  if (only !== undefined) {
-    yield only;
+  const cached = await partitionCache.pieces(segments, partition, isSorted);
+  if (cached !== undefined) {
+    yield* cached;
     return;
   }
   const stored = await partitionInSegments(segments, partition);
@@ -109,18 +117,11 @@ async function partitionInSegments(
   partition: Partition,
 ): Promise<HostSegments> {
   const readable: Segment[] = [];
-  for (const segment of segments) if (await mayHave(segment, partition)) readable.push(segment);
+  for (const segment of segments) if (await hasPartition(segment, partition)) readable.push(segment);
   return await HostSegments.find(readable, partition.hostId, rangeOfBlock(partition));
 }
 
-export async function mayHave(segment: Segment, partition: Partition): Promise<boolean> {
-  const bit = hourBitOf(segment, partition);
-  return (
-    bit !== 0 && (((await segment.readableDirectory())?.hosts.get(partition.hostId)?.hours ?? 0) & bit) !== 0
-  );
-}
-
-function rangeOfBlock({ blockStartMs }: Partition): TimeRange {
+export function rangeOfBlock({ blockStartMs }: Partition): TimeRange {
   return { startMs: blockStartMs, endMs: blockEnd(blockStartMs) };
 }
 
@@ -136,28 +137,23 @@ export async function* exportRecords(
   for await (const { columns } of slices) yield* fragmentsOfColumns(partition.hostId, columns);
 }
 
-/** A snapshot of all places that hold a partition's samples. */
-interface PartitionView {
-  readonly snapshot: Snapshot;
+/** The head and the segments of a partition. Samples move, so a snapshot of LevelDB has to be taken in the same turn. */
+interface PartitionView extends Disposable {
   readonly fragments: FragmentList;
   readonly segments: readonly Segment[];
-  release(): Promise<void>;
 }
 
-function viewOf({ database, head, segments }: ExportDeps, partition: Partition): PartitionView {
+function viewOf({ head, segments }: ExportDeps, partition: Partition): PartitionView {
   const { hostId, blockStartMs } = partition;
   const pinned = segments.pin(rangeOfBlock(partition));
-  const snapshot = database.snapshot();
   const { list, release } = head.fragmentsOf(hostId, blockStartMs, blockEnd(blockStartMs));
   return {
-    snapshot,
     fragments: list,
     // A partition that does not start at a block of its host has no samples.
     segments: blockStart(hostId, blockStartMs) === blockStartMs ? pinned.segments : [],
-    release: async () => {
+    [Symbol.dispose]: () => {
       pinned[Symbol.dispose]();
       release();
-      await snapshot.close();
     },
   };
 }
@@ -165,12 +161,12 @@ function viewOf({ database, head, segments }: ExportDeps, partition: Partition):
 const noFragments = new FragmentList(nowhere);
 
 /** The export yields to the event loop after this many bytes of fragments, which take milliseconds to build. */
-const turnBytes = 128 * 1024;
+export const turnBytes = 128 * 1024;
 
 /** Merges both sequences by time, with pauses. At equal timestamps, the fragments in `made` come first. */
 async function* inOrder(
   written: Iterator<Fragment>,
-  made: AsyncIterable<Fragment>,
+  made: AsyncIterable<Fragment> | Iterable<Fragment>,
 ): AsyncGenerator<Fragment> {
   let bytes = 0;
   for await (const fragment of merged(written, made)) {
@@ -182,7 +178,10 @@ async function* inOrder(
   }
 }
 
-async function* merged(written: Iterator<Fragment>, made: AsyncIterable<Fragment>): AsyncGenerator<Fragment> {
+async function* merged(
+  written: Iterator<Fragment>,
+  made: AsyncIterable<Fragment> | Iterable<Fragment>,
+): AsyncGenerator<Fragment> {
   let next = written.next();
   for await (const fragment of made) {
     for (; next.done !== true && next.value.timestampMs < fragment.timestampMs; next = written.next())

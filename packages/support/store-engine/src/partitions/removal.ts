@@ -1,28 +1,100 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextBackgroundTurn } from "@mon/base/node";
 import { fragmentId, type Partition, StoreError } from "@mon/store";
-import { ColumnBuilder, type PieceName } from "@mon/store/internal";
+import { ColumnBuilder, murmur3, type PieceName } from "@mon/store/internal";
 import { noteKeyOf } from "../chunks/chunk-key.ts";
 import { chunkRecords } from "../chunks/chunk-records.ts";
 import { joinOwn } from "../chunks/stored-block.ts";
 import type { BatchLog } from "../database/batch-log.ts";
-import type { Database } from "../database/database.ts";
 import { blockEnd } from "../host-blocks.ts";
-import type { Segment } from "../segments/segment-list.ts";
-import type { PartitionCache } from "./partition-cache.ts";
+import type { Merger } from "../merge/merger.ts";
+import { hasPartition, hourBitOf, type Segment } from "../segments/segment-list.ts";
 import { chunksOfPartition } from "./partition-chunks.ts";
-import { type ExportDeps, exportRecords, piecesInSegments } from "./partition-export.ts";
+import {
+  type ExportDeps,
+  exportRecords,
+  mayNameChunk,
+  piecesInSegments,
+  rangeOfBlock,
+  turnBytes,
+} from "./partition-export.ts";
 
-export interface RemovalDeps
-  extends Omit<ExportDeps, "head" | "chunkFilter" | "segments" | "partitionCache" | "onDamage"> {
-  readonly database: Database;
+export interface RemovalDeps extends Omit<ExportDeps, "onDamage"> {
   readonly batches: BatchLog;
+  readonly merger: Pick<Merger, "remove">;
   readonly now: () => number;
+  /** Runs a task exclusively with all other maintenance tasks. */
+  readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
+  /** Called for each partition that was hidden in segments. */
+  readonly onHidden: (partition: Partition) => Promise<void>;
+}
+
+/** A partition, and the names of some of its pieces. */
+export interface NamedPieces {
+  readonly partition: Partition;
+  readonly ids: readonly PieceName[];
 }
 
 /** The result of a removal. */
 export interface RemovalResult {
   readonly removed: number;
-  /** The number of pieces that remain. */
+  /** The estimated number of pieces that remain. It is 0 only if none does. */
   readonly left: number;
+}
+
+/** Removes exactly the named pieces from the head, the segments and the chunks; see `EngineStore.removeParts`. */
+export async function removeParts(
+  deps: RemovalDeps,
+  parts: readonly NamedPieces[],
+): Promise<RemovalResult[]> {
+  const { head, merger, chunkFilter } = deps;
+  const results: { removed: number; left: number }[] = [];
+  for (const part of parts) {
+    await nextBackgroundTurn();
+    results.push({ removed: await removeFromHead(deps, part), left: 0 });
+  }
+  const add = (index: number, { removed, left }: RemovalResult): void => {
+    results[index]!.removed += removed;
+    results[index]!.left += left;
+  };
+  return await merger.remove(async (segments, hide) => {
+    const hidden: Partition[] = [];
+    for (const [index, part] of parts.entries()) {
+      const result = await matchInSegments(deps, segments, part);
+      if (result.removed > 0) hidden.push(part.partition);
+      add(index, result);
+    }
+    await hide(hidden);
+    for (const partition of hidden) await deps.onHidden(partition);
+    for (const [index, { partition, ids }] of parts.entries()) {
+      if (chunkFilter.mayHave(partition))
+        add(index, await deps.exclusively(() => removeFromChunks(deps, partition, ids)));
+    }
+    // Other reports of a partition may be in the head, or may have been flushed to new segments meanwhile.
+    const later = deps.segments.all.filter((segment) => !segments.includes(segment));
+    for (const [index, { partition }] of parts.entries()) {
+      const { startMs, endMs } = rangeOfBlock(partition);
+      const { list, release } = head.fragmentsOf(partition.hostId, startMs, endMs);
+      release();
+      results[index]!.left += list.length + later.filter((one) => hourBitOf(one, partition) !== 0).length;
+    }
+    return results;
+  });
+}
+
+/** @returns the number of removed fragments */
+function removeFromHead({ head }: RemovalDeps, { partition, ids }: NamedPieces): Promise<number> {
+  const wanted = new Set(ids.map(nameOf));
+  let hashedBytes = 0;
+  return head.removeFragments(partition.hostId, rangeOfBlock(partition), async (timestampMs, bytes) => {
+    const { high: idHigh, low: idLow } = murmur3(bytes);
+    hashedBytes += bytes.length;
+    if (hashedBytes >= turnBytes) {
+      hashedBytes = 0;
+      await nextTurn();
+    }
+    return wanted.has(nameOf({ timestampMs, idHigh, idLow }));
+  });
 }
 
 /**
@@ -31,7 +103,7 @@ export interface RemovalResult {
  *
  * @throws {StoreError} STORE_CORRUPT, and removes nothing, when not all of it can be read
  */
-export async function removeFromChunks(
+async function removeFromChunks(
   deps: RemovalDeps,
   partition: Partition,
   names: readonly PieceName[],
@@ -82,28 +154,29 @@ export async function removeFromChunks(
 }
 
 /**
- * Hides a partition in the segments if all of its pieces there are named. Otherwise the segments have newer samples, and the
- * whole partition stays.
+ * Decides whether a partition can be hidden in the segments, which needs all of its pieces there to be named. Otherwise the segments have
+ * newer samples, and the whole partition stays.
  *
- * @throws {StoreError} STORE_CORRUPT, and removes nothing, when not all of it can be read
+ * @throws {StoreError} STORE_CORRUPT when not all of it can be read
  */
-export async function removeFromSegments(
-  partitionCache: PartitionCache,
+async function matchInSegments(
+  { partitionCache }: RemovalDeps,
   segments: readonly Segment[],
-  partition: Partition,
-  names: readonly PieceName[],
-  hide: () => Promise<void>,
+  { partition, ids }: NamedPieces,
 ): Promise<RemovalResult> {
-  const wanted = new Set(names.map(nameOf));
+  const having: Segment[] = [];
+  for (const segment of segments) if (await hasPartition(segment, partition)) having.push(segment);
+  if (having.length === 0 || !mayNameChunk(partition, ids)) return { removed: 0, left: having.length };
+  const wanted = new Set(ids.map(nameOf));
   const onDamage = (reason: string): never => {
     throw new StoreError("STORE_CORRUPT", `the partition cannot be read in full: ${reason}`);
   };
   const own: string[] = [];
-  for await (const piece of piecesInSegments({ partitionCache, onDamage }, segments, partition))
+  await nextBackgroundTurn();
+  for await (const piece of piecesInSegments({ partitionCache, onDamage }, having, partition))
     own.push(nameOf(piece));
-  if (own.length === 0 || !own.every((name) => wanted.has(name))) return { removed: 0, left: own.length };
-  await hide();
-  return { removed: own.length, left: 0 };
+  const areNamed = own.every((name) => wanted.has(name));
+  return areNamed ? { removed: own.length, left: 0 } : { removed: 0, left: own.length };
 }
 
 function nameOf(name: PieceName): string {

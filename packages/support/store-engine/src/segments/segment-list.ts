@@ -12,7 +12,7 @@ import { hourOf, rangeOfSegment, type SegmentInfo, segmentDamage } from "./forma
 import { createCaches, type SegmentCaches, SegmentFile, unreadableFile } from "./segment-file.ts";
 import type { Directory } from "./segment-index.ts";
 import { Tombstone } from "./tombstone.ts";
-import type { Hidden } from "./visibility.ts";
+import { type Hidden, visibleHours } from "./visibility.ts";
 
 /** A live segment. */
 export class Segment implements Hidden {
@@ -326,6 +326,13 @@ export function deleteSegment(batch: Batch, { info, removed }: Segment): void {
 export function hourBitOf({ info }: Segment, { blockStartMs }: Partition): number {
   const hour = hourOf(blockStartMs) - info.startHour;
   return hour >= 0 && hour < info.hours ? 1 << hour : 0;
+}
+
+/** Whether a segment has a partition, and does not hide it. */
+export async function hasPartition(segment: Segment, partition: Partition): Promise<boolean> {
+  const bit = hourBitOf(segment, partition);
+  const host = bit === 0 ? undefined : (await segment.readableDirectory())?.hosts.get(partition.hostId);
+  return host !== undefined && (visibleHours(host, segment) & bit) !== 0;
 }
 
 /** Whether a block of a segment may end at or before a time. */
