@@ -7,9 +7,9 @@ import {
   type Partition,
 } from "@mon/store";
 import { isIntact, type Piece, unknownChecksum } from "@mon/store/internal";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
-import type { LevelStore } from "../src/index.ts";
+import { ChunkMaker, type LevelStore } from "../src/index.ts";
 import { Attempts } from "./attempts.ts";
 import { collect, contentsOf, readAll, removePieces, report } from "./contents.ts";
 import { copyOf, flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
@@ -196,6 +196,32 @@ it("chunks that queries read are converted although further imports follow", asy
   expect(await checksum()).toBe(unknownChecksum);
   attempts.go();
   await expect.poll(checksum).not.toBe(unknownChecksum);
+});
+
+it("queries no longer look for the chunks of a converted host, although an import overlaps the conversion", async () => {
+  const source = await openStore(await temporaryDirectory());
+  const hostIds = ["web-1", "web-2"];
+  await source.write(hostIds.map((hostId) => report(hostId, startMs + 1, { up: 1 })));
+  await source.pack(Number.POSITIVE_INFINITY);
+  const maker = new ChunkMaker();
+  onTestFinished(() => maker.close());
+  const target = await openStore(await temporaryDirectory(), { maker, wait: () => new Promise(() => {}) });
+  await target.pack(0);
+  const copy = async (hostId: string): Promise<void> => {
+    const one = { hostId, blockStartMs: blockStart(hostId, startMs + 1) };
+    await target.addPieces(one, await collect(source.pieces(one)));
+  };
+  await copy("web-1");
+  const rewrite = maker.rewrite.bind(maker);
+  vi.spyOn(maker, "rewrite").mockImplementationOnce((job) => copy("web-2").then(() => rewrite(job)));
+  await target.pack(0);
+  const request = { hostIds, boundsMs: [startMs - blockMs, startMs + blockMs] };
+  expect([...(await target.checksums(request))]).toEqual([
+    (await source.checksums(request))[0],
+    unknownChecksum,
+  ]);
+  const selected = await collect(target.select({ range: { startMs, endMs: startMs + 1 } }));
+  expect(selected.map(({ hostId, runs }) => [hostId, runs.length])).toEqual(hostIds.map((id) => [id, 1]));
 });
 
 it("a store gives unconverted chunks as they are, and marks them as not packed", async () => {

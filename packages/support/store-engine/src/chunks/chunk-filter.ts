@@ -14,8 +14,14 @@ export class ChunkFilter {
   /** Whether any partition may have chunks. This is true until LevelDB has been found to have none. */
   #hasAll = true;
   #bits: Uint8Array | undefined;
-  /** The range from the first to the last added block of each host. */
-  readonly #ranges = new Map<string, TimeRange>();
+  /** The range from the first to the last added block of each host, and the value of {@link additions} after the last. */
+  readonly #ranges = new Map<string, TimeRange & { readonly addition: number }>();
+  #additions = 0;
+
+  /** The number of calls of {@link add} so far. */
+  get additions(): number {
+    return this.#additions;
+  }
 
   /** Returns the sorted ids of a selector's hosts that may have chunks in its range, or undefined if any host may. */
   hostsOf({ hostIds, matchers = [], range }: SeriesSelector): string[] | undefined {
@@ -34,7 +40,7 @@ export class ChunkFilter {
     return this.#hasAll || ((this.#bits?.[bit >>> 3] ?? 0) & (1 << (bit & 7))) !== 0;
   }
 
-  /** Call this before a chunk of the partition is written. */
+  /** Call this before a chunk of the partition is written, and again before that write is acknowledged. */
   add(partition: Partition): void {
     const bit = bitOf(partition);
     this.#bits ??= new Uint8Array(2 ** bitsLog2 / 8);
@@ -45,7 +51,19 @@ export class ChunkFilter {
     this.#ranges.set(hostId, {
       startMs: Math.min(startMs, blockStartMs),
       endMs: Math.max(endMs, blockStartMs + blockMs - 1),
+      addition: ++this.#additions,
     });
+  }
+
+  /**
+   * Forgets the hosts that were not added again during a conversion of all chunks. Queries read the hosts of the filter one by one, so
+   * a long copy would otherwise make them ever slower.
+   *
+   * @param additions - the value of {@link additions} before the conversion began
+   */
+  forgetConverted(additions: number): void {
+    if (this.#ranges.size > hostsMax) return;
+    for (const [hostId, { addition }] of this.#ranges) if (addition <= additions) this.#ranges.delete(hostId);
   }
 
   /** Call this when LevelDB has no chunks, and none is being written. */

@@ -330,7 +330,7 @@ export class Merger {
         gte: rangeOfEnded(range.startMs, space.chunk).lt,
         lt: rangeOfEnded(range.endMs + blockMs, space.chunk).lt,
       };
-      const cursor: ChunkCursor = { ranges: this.hasChunks ? [keys] : [], imports: -1 };
+      const cursor: ChunkCursor = { ranges: this.hasChunks ? [keys] : [], imports: -1, additions: -1 };
       while (cursor.ranges.length > 0) {
         signal.throwIfAborted();
         const step = await this.#convert(cursor);
@@ -572,13 +572,18 @@ export class Merger {
     const { database, maker, noteUnreadable } = this.#deps;
     const range = cursor.ranges[0]!;
     cursor.imports ??= this.#importsUnderWay === 0 ? this.#imports : -1;
-    const entries = await this.#readChunks(range, convertBytesMin, () => (cursor.imports = -1));
+    cursor.additions ??= this.chunkFilter.additions;
+    const noteMissed = (): void => {
+      cursor.imports = cursor.additions = -1;
+    };
+    const entries = await this.#readChunks(range, convertBytesMin, noteMissed);
     if (entries.length === 0) {
       cursor.ranges.shift();
-      if (cursor.ranges.length === 0 && cursor.imports === this.#imports) {
+      if (cursor.ranges.length > 0) return nothing;
+      if (cursor.imports === this.#imports) {
         this.hasChunks = false;
         this.chunkFilter.clear();
-      }
+      } else this.chunkFilter.forgetConverted(cursor.additions);
       return nothing;
     }
     const bytesBefore = entries.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
@@ -590,7 +595,7 @@ export class Merger {
       records: joinOwn(entries),
     });
     for (const { reason } of damaged) noteUnreadable(reason);
-    if (damaged.length > 0) cursor.imports = -1;
+    if (damaged.length > 0) noteMissed();
     const left = new Set(damaged.map(({ index }) => index));
     await this.#add(
       segments,
@@ -673,6 +678,8 @@ interface ChunkCursor {
   readonly ranges: KeyRange[];
   /** The import counter when the pass began; −1 if the pass may have missed chunks. */
   imports: number | undefined;
+  /** `ChunkFilter.additions` when the pass began; −1 if it may have left older chunks. */
+  additions?: number;
 }
 
 /** The last hours and the last day are converted first, because rules and dashboards read them most. */

@@ -76,6 +76,8 @@ export async function importChunks(
     }
     for (const range of ranges) batch.touch(range);
   });
+  // A conversion that began during the write may have missed these chunks.
+  deps.chunkFilter.add(partition);
 }
 
 function chunkOf({ bytes }: Piece, { hostId, blockStartMs }: Partition): Chunk {

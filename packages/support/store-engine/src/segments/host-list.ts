@@ -134,6 +134,13 @@ export class HostList {
       yield this.ofTarget(this.#rows.get(index, column.firstTarget))!;
   }
 
+  /** Yields the hosts that have samples in any of some hours of the window, given as one bit each. The others are not decoded. */
+  *withHours(hours: number): Generator<SegmentHost, void> {
+    for (let index = 0; index < this.size; index++)
+      if ((this.hoursAt(index) & hours) !== 0)
+        yield this.ofTarget(this.#rows.get(index, column.firstTarget))!;
+  }
+
   #at(index: number, hostId: string): SegmentHost {
     const rows = this.#rows;
     const windowMs = this.#windowMs;

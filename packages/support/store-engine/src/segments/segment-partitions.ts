@@ -26,7 +26,7 @@ export async function* partitionsOfSegments(
     for (const segment of segments) {
       const own = hour - segment.info.startHour;
       if (own < 0 || own >= segment.info.hours) continue;
-      for (const host of (await segment.readableDirectory())?.hosts.values() ?? []) {
+      for (const host of (await segment.readableDirectory())?.hosts.withHours(1 << own) ?? []) {
         if (++examined % hostsPerTurn === 0) await nextTurn();
         const partition = { hostId: host.hostId, blockStartMs: host.firstBlockMs + own * blockMs };
         if (after !== undefined && comparePartitions(partition, after) <= 0) continue;
