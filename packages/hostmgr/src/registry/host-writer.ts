@@ -6,7 +6,10 @@ import { failedCheckReason, isWorse } from "./verdict.ts";
 
 /** Limits for the replication of hosts. */
 export interface HostWriterOptions extends Partial<FlapDampingOptions> {
-  /** The maximum rate of commands each minute. Default 6. Changes wait, and are batched into one command. A backlog that would take over five minutes is written faster. */
+  /**
+   * The maximum rate of commands each minute. Default 6. Changes wait, and are batched into one command. A backlog that would take over
+   * five minutes is written faster, and a host that goes down does not wait.
+   */
   readonly writesPerMinute?: number;
   /** The number of commands that may be sent back to back after a quiet period. Default 6. */
   readonly burst?: number;
@@ -46,7 +49,7 @@ export interface HostWriterStats {
  * minutes, so damping never hides a failure.
  *
  * The queue holds only the keys of hosts whose records may be out of date, so several changes of a host result in one write of
- * its latest state.
+ * its latest state. Hosts that go down pass the queue and the limit, because their alerts may be evaluated by another broker.
  */
 export class HostWriter {
   readonly #deps: HostWriterDeps;
@@ -55,6 +58,8 @@ export class HostWriter {
   readonly #burst: number;
   readonly #hostsPerWrite: number;
   readonly #behind = new Set<string>();
+  /** Those of them that have gone down. */
+  readonly #urgent = new Set<string>();
   /** For each host, the last command that changes it and has no outcome yet. */
   readonly #inFlight = new Map<string, Promise<boolean>>();
   /** The flapping hosts that have changed within {@link settledMs}, with the time of their last change. */
@@ -92,6 +97,12 @@ export class HostWriter {
     this.#damping.changed(key, nowMs);
     if (this.#damping.isFlapping(key)) this.#unsettled.set(key, nowMs);
     this.#behind.add(key);
+    this.#updateUrgency(key);
+  }
+
+  #updateUrgency(key: string): void {
+    if (this.#deps.host(key)?.state === "down") this.#urgent.add(key);
+    else this.#urgent.delete(key);
   }
 
   /** Records that another broker watches the host now. If the host has no record yet, this writer still writes the first one. */
@@ -100,7 +111,7 @@ export class HostWriter {
   }
 
   /**
-   * Writes the next command, if the limit allows one. Call it about every second.
+   * Writes the next command, if the limit allows one or a host has gone down. Call it about every second.
    *
    * @param nowMs - by the same clock as in the constructor
    * @param atMs - the time of the command, in milliseconds since the Unix epoch
@@ -115,15 +126,22 @@ export class HostWriter {
       this.#unsettled.delete(key);
       this.#behind.add(key);
     }
-    if (this.#isWriting || this.#tokens < 1) return;
-    const command = this.#commandFor(this.#behind, atMs);
+    if (this.#isWriting) return;
+    const hasToken = this.#tokens >= 1;
+    const command = this.#commandFor(hasToken ? this.#queued() : this.#urgent, atMs);
     if (command === undefined) return;
-    this.#tokens--;
+    if (hasToken) this.#tokens--;
     this.#isWriting = true;
     const isCommitted = await this.#propose(command);
     // The replicated records may be full. Repeating their refusal faster would only fill the log.
     this.#isEffective = isCommitted && command.put.slice(-1).every(({ key }) => this.#deps.agreed(key));
     this.#isWriting = false;
+    if (!isCommitted) for (const { key } of command.put) this.#updateUrgency(key);
+  }
+
+  *#queued(): Generator<string> {
+    yield* this.#urgent;
+    yield* this.#behind;
   }
 
   /**
@@ -191,6 +209,7 @@ export class HostWriter {
     for (const key of keys) {
       if (put.length + forget.length >= this.#hostsPerWrite || compared++ >= comparedMax) break;
       this.#behind.delete(key);
+      this.#urgent.delete(key);
       const agreed = this.#deps.agreed(key);
       // Skip other brokers' hosts, unless they have no record yet: the new owner learns of a host only from its first record.
       if (agreed !== undefined && !this.#deps.isOwn(key)) continue;

@@ -47,6 +47,11 @@ function setUp(options: HostWriterOptions = {}) {
   return { registry, fsm, writes, writer, world, turn, see };
 }
 
+/** Whether a write counts against the limit, because it has more than hosts that are down. */
+function isLimited({ command: { put, forget } }: { readonly command: HostsCommand }): boolean {
+  return forget.length > 0 || put.some(({ state }) => state !== "down");
+}
+
 describe("a writer", () => {
   it("writes one host at once beyond its limit, unless the record is current", async () => {
     const { fsm, writes, writer, see } = setUp({ burst: 1 });
@@ -204,6 +209,33 @@ describe("a writer", () => {
     expect(fsm.record("a")?.isFlapping).toBe(true);
   });
 
+  it("writes hosts that go down with the next call, although a backlog has used up its limit", async () => {
+    const { fsm, writes, writer, see, turn } = setUp({ hostsPerWrite: 10 });
+    for (let i = 0; i < 300; i++) see(`h${i}`);
+    for (let i = 280; i < 300; i++) turn(`h${i}`, false, 0);
+    for (let second = 0; second < 6; second++) await writer.write(second * 1_000);
+    for (let i = 0; i < 20; i++) {
+      turn(`h${280 + i}`, true, (6 + i) * 1_000);
+      await writer.write((6 + i) * 1_000);
+      expect(fsm.record(`h${280 + i}`)?.state).toBe("down");
+    }
+    // The backlog has kept its own rate.
+    expect(writes.filter(({ command }) => command.put.length > 1)).toHaveLength(8);
+  });
+
+  it("repeats a failed write of a host that is down with the next call", async () => {
+    const { fsm, writer, world, see, turn } = setUp({ burst: 1 });
+    see("a");
+    turn("a", false, 0);
+    await writer.write(0);
+    turn("a", true, 1_000);
+    world.fails = true;
+    await writer.write(1_000);
+    world.fails = false;
+    await writer.write(2_000);
+    expect(fsm.record("a")?.state).toBe("down");
+  });
+
   it("writes the current state in the end, within its limit of commands", async () => {
     const step = fc.record({
       host: fc.nat(4),
@@ -227,7 +259,7 @@ describe("a writer", () => {
         }
         world.fails = false;
         const busyMs = now;
-        expect(writes.length).toBeLessThanOrEqual(6 + Math.ceil(busyMs / 10_000));
+        expect(writes.filter(isLimited).length).toBeLessThanOrEqual(6 + Math.ceil(busyMs / 10_000));
         for (let i = 1; i <= 60; i++) await writer.write(now + i * minute);
         expect(
           [...fsm.records()].map(({ key, state, isFlapping }) => [key, state, isFlapping]).sort(),
@@ -239,7 +271,7 @@ describe("a writer", () => {
   });
 });
 
-it("10,000 hosts, of which 1 % flap, cost at most six writes a minute, and soon hardly any", async () => {
+it("10,000 hosts, of which 1 % flap, cost at most six writes a minute and their first failures, and soon hardly any", async () => {
   const { registry, writes, writer, turn } = setUp();
   for (let i = 0; i < 10_000; i++) {
     registry.see({ source: "file", hostId: `h${i}`, atMs: 0 });
@@ -251,7 +283,7 @@ it("10,000 hosts, of which 1 % flap, cost at most six writes a minute, and soon 
   for (; writer.stats().behind > 0; now += 1_000) await writer.write(now);
   const started = now;
   expect(started).toBeLessThan(5 * minute);
-  const perMinute: number[] = [];
+  const perMinute: (typeof writes)[] = [];
   for (let m = 0; m < 60; m++) {
     const before = writes.length;
     for (let second = 0; second < 60; second++) {
@@ -260,11 +292,11 @@ it("10,000 hosts, of which 1 % flap, cost at most six writes a minute, and soon 
       for (let i = second; i < 100; i += 60) turn(`h${i}`, m % 2 === 0, now);
       await writer.write(now);
     }
-    perMinute.push(writes.length - before);
+    perMinute.push(writes.slice(before));
   }
   // Any single minute may also use the burst allowance.
-  expect(Math.max(...perMinute)).toBeLessThanOrEqual(12);
-  expect(perMinute.slice(10).reduce((sum, each) => sum + each, 0)).toBeLessThanOrEqual(5);
+  expect(Math.max(...perMinute.map((some) => some.filter(isLimited).length))).toBeLessThanOrEqual(12);
+  expect(perMinute.slice(10).flat().length).toBeLessThanOrEqual(5);
   expect(writer.stats().flapping).toBe(100);
   expect(Math.max(...writes.map(({ bytes }) => bytes))).toBeLessThan(128 * 1_024);
 });
