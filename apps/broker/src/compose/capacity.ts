@@ -2,7 +2,7 @@ import { statfs } from "node:fs/promises";
 import { latestWithin } from "@mon/base/node";
 import { CopySize } from "@mon/cluster-node";
 import type { StoreSize } from "@mon/proto";
-import type { CallerServices } from "@mon/server";
+import { type CallerServices, countOwnedSeries } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";
 
@@ -49,9 +49,11 @@ export function composeCapacity(context: Context, time: Time): CallerServices["a
 export async function ownStoreSize({
   config,
   store,
+  cluster,
 }: Context): Promise<Omit<StoreSize, "$typeName" | "$unknown">> {
-  const [{ series, bytes }, { bavail, bsize }] = await Promise.all([
+  const [{ bytes }, series, { bavail, bsize }] = await Promise.all([
     store.stats(),
+    countOwnedSeries(store, config.nodeId, cluster?.state.ring),
     statfs(config.dataDir, { bigint: true }),
   ]);
   return {

@@ -43,3 +43,4 @@ export { MonitorHandlers } from "./services/monitor-service.ts";
 export type { QueryDeps } from "./services/query-deps.ts";
 export { createQueryService } from "./services/query-service.ts";
 export { MemoryOutlook } from "./usage/memory-outlook.ts";
+export { countOwnedSeries } from "./usage/owned-series.ts";
