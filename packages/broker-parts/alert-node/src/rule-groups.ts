@@ -302,7 +302,10 @@ export class RuleGroups {
           : coordinator.isOwn(key, { needsStore: scope === "data" }),
       mayEvaluate: () => this.#isEvaluating,
       evaluated: (evaluator, atMs) => this.#filler.noteEvaluation(evaluator, runner.intervalMs, atMs),
-      changed,
+      // A round of notifications visits all rules. For a group without alerts, the one that comes each second is soon enough.
+      changed: () => {
+        if (runner.evaluator?.alerts.length) changed();
+      },
       clock,
       logger,
     });
