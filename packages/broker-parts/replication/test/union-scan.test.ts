@@ -11,7 +11,7 @@ import { UnionReader, type UnionReaderOptions } from "../src/read/union-reader.t
 import { ReplicaServer } from "../src/replica-server.ts";
 import { RingView } from "../src/ring-view.ts";
 import type { CopyDivision } from "../src/shares/copy-shares.ts";
-import { atMs, Bench, report, ringsOf, silence } from "./support.ts";
+import { atMs, Bench, report, ringsOf, silence, silentScan } from "./support.ts";
 
 const selector = { range: { startMs: atMs, endMs: atMs + 3 * blockMs } };
 const hostIds = Array.from({ length: 30 }, (_, i) => `web-${10 + i}`);
@@ -207,6 +207,23 @@ it("R23: waits for the long searches of members that are working, if the result 
   expect((await scan()).missing).toEqual([]);
   working.delete("a");
   expect((await scan()).missing).toEqual(["a: no reply within 5000 ms", "b: no reply within 5000 ms"]);
+});
+
+it("R23: a working member that was dropped as slow is asked again when another one fails (P5)", async () => {
+  const { scan, members, instead, working } = await cluster();
+  working.add("a");
+  instead.set("a", {
+    scan(request) {
+      instead.delete("a");
+      return silentScan(request);
+    },
+  });
+  instead.set("b", slowScan(members[1]!.server, 10, silentScan));
+  const { hosts, missing } = await scan();
+  expect(missing).toEqual([]);
+  expect(hosts.map(({ hostId, runs }) => [hostId, runs[0]!.values.length])).toEqual(
+    hostIds.map((id) => [id, 12]),
+  );
 });
 
 it("R22: a scan continues under an epoch that members learn meanwhile, and gives each host once", async () => {

@@ -75,6 +75,11 @@ export class ScanRound implements Disposable {
     return this.#failures.size === 0 && this.#members.every(({ missing }) => missing.size === 0);
   }
 
+  /** Whether so many members have failed that the remaining hosts may be incomplete. */
+  get lacksMembers(): boolean {
+    return this.#failures.size > 0 && mayBeIncomplete(this.#holders, this.#failures.keys());
+  }
+
   /** Waits for the next batch of each member whose last one is used up. */
   async fill(): Promise<void> {
     const filling = this.#members.map((member) =>

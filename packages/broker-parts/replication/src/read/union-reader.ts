@@ -16,7 +16,7 @@ export interface UnionReaderOptions {
    * which is up to 32 MiB.
    */
   readonly batchSamples?: number;
-  /** Maximum attempts when the epoch changes during a read. Default 3. */
+  /** Maximum attempts when the epoch changes during a read, or a member that was dropped is needed again. Default 3. */
   readonly roundsMax?: number;
   /**
    * Returns the start of the retention period, in milliseconds since the Unix epoch. Members are not asked for older data, so an
@@ -44,12 +44,14 @@ const mismatchesMax = 2;
 /** The approximate memory of a joined run, without its samples. */
 const joinedRunBytes = 250;
 
+const noIds: readonly string[] = [];
+
 /** What all rounds of one scan share. */
 interface ScanContext {
   readonly complain: Complain;
   readonly breathe: () => Promise<void>;
   readonly memory: ReaderMemory | undefined;
-  /** The members that have failed, with the reason. They are not waited for again. */
+  /** The members that have failed, with the reason. They are not waited for again, unless the others no longer suffice. */
   readonly failures: Map<string, string>;
 }
 
@@ -133,6 +135,7 @@ export class UnionReader {
       using round = new ScanRound(this.#deps, selector, options, failures);
       for (let isFirst = true; ; isFirst = false) {
         const hasNews = isFirst || round.needsBatch;
+        const droppedIds = hasNews ? [...failures.keys()] : noIds;
         while (round.needsBatch) await round.fill();
         // Once a member has sent a batch, its store cannot be reopened without ending its scan.
         const isOutdated = isFirst && options.division !== undefined && !(await division!.isCurrent());
@@ -148,6 +151,15 @@ export class UnionReader {
         if (this.#deps.book.epoch > round.epoch && roundsLeft > 1) {
           roundsLeft--;
           failures.clear();
+          break;
+        }
+        // A member that was dropped while the others sufficed is needed once another one fails.
+        const recalledIds = droppedIds.filter((id) => this.#deps.isWorking?.(id));
+        if (recalledIds.length > 0 && roundsLeft > 1 && round.lacksMembers) {
+          roundsLeft--;
+          for (const id of recalledIds) failures.delete(id);
+          const { digests } = options;
+          options = { ...options, digests: digests && { ...digests, absentIds: [...failures.keys()] } };
           break;
         }
         const copies = round.takeHost();
