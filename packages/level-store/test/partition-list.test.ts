@@ -1,4 +1,4 @@
-import { blockMs, blockStart, encodeChunk, Kind } from "@mon/store";
+import { blockMs, blockStart, encodeChunk, fragmentFromSamples, Kind } from "@mon/store";
 import { comparePartitions } from "@mon/store/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
@@ -67,4 +67,22 @@ it("names the partitions of a large fleet in order, although some start together
   const range = { startMs: t0, endMs: t0 };
   expect(await store.targets({ range, joinsPlainTargets: true })).toEqual([{ hostId: "*", labels: [] }]);
   expect(await store.targets({ range })).toHaveLength(hostIds.length);
+  const scrapes = [
+    ["a", "a"],
+    ["b", "b"],
+    ["c", "c:80"],
+    ["dd", "d"],
+  ] as const;
+  await store.write(
+    scrapes.map(([hostId, instance]) =>
+      fragmentFromSamples(hostId, t0, [{ name: "up", labels: { instance }, value: 1 }]),
+    ),
+  );
+  const joined = await store.targets({ range, joinsPlainTargets: true });
+  expect(joined!.map(({ hostId, labels }) => `${hostId} ${labels[0]?.value}`).sort()).toEqual([
+    "* *",
+    "* undefined",
+    "c c:80",
+    "dd d",
+  ]);
 });

@@ -5,7 +5,7 @@ import type { SeriesNumbers } from "../head/head-selector.ts";
 import { ByteTable } from "../segments/byte-table.ts";
 import { NumberTable } from "../segments/number-table.ts";
 import { ShapeNumbers } from "../segments/shape-numbers.ts";
-import { compareHostIds, idHashOf, quoted, valueHashOf } from "../segments/target-keys.ts";
+import { compareHostIds, idHashOf, isValueOwnId, quoted, valueHashOf } from "../segments/target-keys.ts";
 import { TargetTable } from "../segments/target-table.ts";
 import { type FoundExtent, FoundExtents, type HostPlaces } from "./found-extents.ts";
 import type { PartFilter } from "./part-filter.ts";
@@ -157,14 +157,22 @@ export class Findings implements SeriesNumbers {
     return numbers.map((number) => this.#decode(number));
   }
 
-  /** Decodes all targets that have matching series, and keeps only those that are not plain. */
+  /** Lists the targets that have matching series, with one for each form of the plain ones. */
   joinedTargets(): SeriesTarget[] {
     const bytes = this.#decodedBytes;
-    return joinPlainTargets(this.#decoded(), () => this.hold(bytes));
+    return joinPlainTargets(this.#distinctTargets(), () => this.hold(bytes));
   }
 
-  *#decoded(): Generator<SeriesTarget> {
-    for (const number of this.numbers()) yield this.#decode(number);
+  /** Decodes only the first plain target of each form, because this runs in one turn of the event loop. */
+  *#distinctTargets(): Generator<SeriesTarget> {
+    const { keys } = this.targets;
+    const forms = new Set<true | undefined>();
+    for (const number of this.numbers()) {
+      const form = isValueOwnId(keys, number, instanceLabel);
+      if (form !== false && forms.has(form)) continue;
+      if (form !== false) forms.add(form);
+      yield this.#decode(number);
+    }
   }
 
   get #decodedBytes(): number {

@@ -78,15 +78,28 @@ export function quoted(text: string): Uint8Array {
  * @param label - {@link quoted}
  */
 export function valueHashOf(keys: TargetKeys, index: number, label: Uint8Array): number | undefined {
+  const start = valueStartOf(keys, index, label);
+  return start < 0 ? undefined : hashOf(keys.view, start, stringEnd(keys.bytes, start));
+}
+
+/** Returns whether the value of a label equals the host id of a key, or undefined if it has none. @param label - {@link quoted} */
+export function isValueOwnId(keys: TargetKeys, index: number, label: Uint8Array): boolean | undefined {
+  const { bytes } = keys;
+  const start = valueStartOf(keys, index, label);
+  if (start < 0) return undefined;
+  const key = keys.startOf(index);
+  return compareBytes(bytes, start, stringEnd(bytes, start), bytes, key + 1, idEndOf(bytes, key) + 1) === 0;
+}
+
+/** Returns the offset of the quote that begins a label's value, or −1. */
+function valueStartOf(keys: TargetKeys, index: number, label: Uint8Array): number {
   const { bytes } = keys;
   for (let at = idEndOf(bytes, keys.startOf(index)) + 1; bytes[at] === comma; ) {
     const nameEnd = stringEnd(bytes, at + 1);
-    const end = stringEnd(bytes, nameEnd + 1);
-    if (compareBytes(bytes, at + 1, nameEnd, label, 0, label.length) === 0)
-      return hashOf(keys.view, nameEnd + 1, end);
-    at = end;
+    if (compareBytes(bytes, at + 1, nameEnd, label, 0, label.length) === 0) return nameEnd + 1;
+    at = stringEnd(bytes, nameEnd + 1);
   }
-  return undefined;
+  return -1;
 }
 
 /** Returns the hash that {@link valueHashOf} would give for a value that equals the host id of a key. */
