@@ -38,6 +38,7 @@ async function colour(id: string, value?: string): Promise<string> {
   return await (await fetch(`http://127.0.0.1:${httpPort(id)}/colour`, init)).text();
 }
 
+await once(fork(`${import.meta.dirname}/create.ts`, ["a"], { cwd }), "exit");
 await Promise.all(["a", "b", "c"].map(start));
 for (const [victim, writer, value] of [
   ["a", "b", "red"],

@@ -1,7 +1,7 @@
 /** Runs replicas in this process, on real sockets and disks. One restarts, and one joins after the log was compacted. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { openReplica } from "@mon/raft-replica";
+import { createCluster, openReplica } from "@mon/raft-replica";
 import { Ledger } from "./ledger.ts";
 
 const disks = await mkdtemp(`${tmpdir()}/level-raft-`);
@@ -17,6 +17,7 @@ async function open(id: string, join: string[]) {
   return { replica, show, close: () => replica.close().then(() => machine.close()) };
 }
 
+await createCluster(`${disks}/a/raft`);
 let a = await open("a", []);
 await Promise.all(Array.from({ length: 100 }, () => a.replica.execute({ account: "ada", amount: 10 })));
 await a.show("has applied 100 deposits of 10");

@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { runBenchmark } from "../../../tools/bench/library.ts";
-import { type Machine, openReplica, type Replica } from "../src/index.ts";
+import { createCluster, type Machine, openReplica, type Replica } from "../src/index.ts";
 
 class Counter implements Machine<number, number> {
   total = 0;
@@ -24,6 +24,7 @@ class Counter implements Machine<number, number> {
 await using stack = new AsyncDisposableStack();
 const disks = stack.adopt(await mkdtemp(`${tmpdir()}/mon-replica-`), (path) => rm(path, { recursive: true }));
 const replicas: Replica<number, number>[] = [];
+await createCluster(`${disks}/a`);
 for (const id of ["a", "b", "c"]) {
   const join = replicas.map(({ address }) => address);
   const options = { id, directory: `${disks}/${id}`, listen: 0, join, machine: new Counter() };

@@ -13,10 +13,9 @@ export interface Admission {
 
 export interface AdmissionDeps {
   readonly network: PeerNetwork;
+  readonly join: readonly string[];
   readonly signal: AbortSignal;
   readonly report: (error: RaftError) => void;
-  /** How long a replica waits for calls of an earlier cluster before it forms one alone. */
-  readonly listenMs: number;
 }
 
 const retryMs = 200;
@@ -24,24 +23,28 @@ const retryMs = 200;
 const silentAttempts = 15;
 
 /**
- * Waits until a leader has added this replica as a learner, or until this replica may form the cluster.
+ * Waits until a leader has added this replica as a learner, or, if it is the founder, until it may form the cluster.
  *
- * @throws {RaftError} RAFT_WRONG_INCARNATION if a voter has its id; RAFT_WRONG_NODE or RAFT_WRONG_CLUSTER if the replicas of `join` conflict
+ * @throws {RaftError} RAFT_WRONG_INCARNATION if a voter has its id; RAFT_WRONG_NODE or RAFT_WRONG_CLUSTER if the replicas of `join` conflict;
+ *   RAFT_NOT_MEMBER if it is no founder, and `join` has no other replica
  */
 export async function admit(
   own: Description,
-  { network, signal, report, listenMs }: AdmissionDeps,
+  { network, join, signal, report }: AdmissionDeps,
 ): Promise<Admission> {
   for (let attempt = 1; ; attempt++) {
-    const found = await survey(network, own.join, signal);
+    const found = await survey(network, join, signal);
     const clusterId = clusterOf(found.replicas);
     let obstacle: RaftError | undefined;
     if (clusterId === undefined) {
       obstacle = obstacleToForming(own, found);
-      if (obstacle === undefined) {
-        if (found.replicas.length < 2) await assertNotCalled(own, network, listenMs, signal);
+      if (obstacle === undefined)
         return { clusterId: randomUUID(), founders: found.replicas.map(({ id }) => id) };
-      }
+    } else if (own.isFounder) {
+      throw new RaftError(
+        "RAFT_WRONG_CLUSTER",
+        `createCluster was called for ${own.id}, but the replicas of join have a cluster already: delete the directory of ${own.id} to join that one`,
+      );
     } else {
       try {
         await requestChange(
@@ -62,23 +65,6 @@ export async function admit(
   }
 }
 
-/** A replica whose list names no other cannot ask whether it has lost its disk. But the members of its cluster would keep calling it. */
-async function assertNotCalled(
-  own: Description,
-  network: PeerNetwork,
-  listenMs: number,
-  signal: AbortSignal,
-): Promise<void> {
-  for (let waitedMs = 0; waitedMs < listenMs && !network.hasRaftCalls; waitedMs += retryMs) {
-    await delay(retryMs, undefined, { signal });
-  }
-  if (!network.hasRaftCalls) return;
-  throw new RaftError(
-    "RAFT_WRONG_INCARNATION",
-    `a cluster has a member at ${own.address}, but this directory is empty. If its disk is lost, call remove("${own.id}") on another replica, and put that one into join`,
-  );
-}
-
 function clusterOf(replicas: readonly Description[]): string | undefined {
   const members = replicas.filter(({ clusterId }) => clusterId !== undefined);
   const other = members.find(({ clusterId }) => clusterId !== members[0]!.clusterId);
@@ -90,11 +76,10 @@ function clusterOf(replicas: readonly Description[]): string | undefined {
 }
 
 /**
- * Returns why this replica must not form a cluster now. It may if all replicas of its list are new and have the same list, and its id is
- * the lowest of them. So one list gives one cluster, and a replica that has lost its disk forms no second one.
+ * Returns why this replica must not form a cluster now. Only a founder may, once all replicas of its list have responded and none of
+ * them is a founder too. An empty directory alone never suffices, because it may be that of a member that has lost its disk.
  */
 export function obstacleToForming(own: Description, { replicas, errors }: Survey): RaftError | undefined {
-  if (own.join.length === 0) return undefined;
   const others = replicas.filter(({ instance }) => instance !== own.instance);
   const twin = others.find(({ id }) => id === own.id);
   if (twin !== undefined) {
@@ -103,12 +88,21 @@ export function obstacleToForming(own: Description, { replicas, errors }: Survey
       `the replica at ${twin.address} has the id ${own.id} too: give each its own`,
     );
   }
-  if (errors.length > 0) return errors[0];
-  const waiting = (message: string): RaftError => new RaftError("RAFT_NOT_LEADER", message);
-  if (others.length === replicas.length) return waiting("the replicas of join have not formed one yet");
-  const differing = others.find(({ join }) => join.join() !== own.join.join());
-  if (differing !== undefined)
-    return waiting(`${differing.id} has another list in join: ${differing.join.join(", ")}`);
-  const first = others.find(({ id }) => id < own.id);
-  return first && waiting(`${first.id} has not formed one yet`);
+  const founder = others.find(({ isFounder }) => isFounder);
+  if (own.isFounder && founder !== undefined) {
+    throw new RaftError(
+      "RAFT_WRONG_CLUSTER",
+      `createCluster was called for both ${own.id} and ${founder.id}: delete the directory of one of them`,
+    );
+  }
+  if (own.isFounder || errors.length > 0) return errors[0];
+  if (founder !== undefined) return new RaftError("RAFT_NOT_LEADER", `${founder.id} has not formed one yet`);
+  const advice =
+    "For a new cluster, call createCluster once with the directory of one replica, and then start that replica";
+  if (others.length > 0)
+    return new RaftError("RAFT_NOT_LEADER", `no replica of join belongs to one. ${advice}`);
+  throw new RaftError(
+    "RAFT_NOT_MEMBER",
+    `the directory of ${own.id} is empty, and join names no other replica. ${advice}. If a disk is lost, call remove("${own.id}") on another replica, and put that one into join`,
+  );
 }

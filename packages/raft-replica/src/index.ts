@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+export { createCluster } from "./create-cluster.ts";
 export type { CommandContext, DiskMachine, Machine, TimedCommand } from "./machine.ts";
 export { openReplica } from "./open-replica.ts";
 export type { ReplicaOptions } from "./options.ts";

@@ -8,7 +8,8 @@ export interface Description {
   /** A random id of this run, by which a replica recognises its own address. */
   readonly instance: string;
   readonly address: string;
-  readonly join: readonly string[];
+  /** Whether `createCluster` has prepared its directory, and it has not formed the cluster yet. */
+  readonly isFounder: boolean;
   /** Undefined until the replica has formed or joined a cluster. */
   readonly clusterId: string | undefined;
   readonly leaderAddress: string | undefined;

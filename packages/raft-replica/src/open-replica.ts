@@ -12,6 +12,7 @@ import { ConnectTransport } from "@mon/raft-connect";
 import { LevelStorage } from "@mon/raft-level";
 import { formatAddress } from "./address.ts";
 import { type Admission, admit } from "./admission.ts";
+import { hasFounderMark, removeFounderMark } from "./create-cluster.ts";
 import { defaultOnError } from "./default-on-error.ts";
 import { Executor } from "./executor.ts";
 import { type AnyMachine, fsmOf, isDiskMachine } from "./machine-fsm.ts";
@@ -23,12 +24,12 @@ import { PeerNetwork } from "./peer-network.ts";
 import type { Member, Replica } from "./replica.ts";
 
 /**
- * Opens a replica of a state machine. With an empty directory, it resolves when the replica has joined or formed a cluster and has a vote.
- * Otherwise it resolves at once, and calls wait for a majority.
+ * Opens a replica of a state machine. With an empty directory, it resolves when the replica has joined a cluster and has a vote. After
+ * `createCluster`, it resolves when all replicas of `join` have one. Otherwise it resolves at once, and calls wait for a majority.
  *
  * @throws {TypeError | RangeError} if an option is invalid
  * @throws {RaftError} if the directory is in use or damaged, or belongs to another id; RAFT_WRONG_INCARNATION if the directory is empty
- *   although the id is that of a member
+ *   although the id is that of a member; RAFT_NOT_MEMBER if it is empty and `join` names no other replica
  */
 export async function openReplica<Command, Result, Item = unknown>(
   options: ReplicaOptions<Command, Result, Item>,
@@ -64,6 +65,7 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
   readonly #abort = new AbortController();
   readonly #closed = Promise.withResolvers<void>();
   #clusterId: string | undefined;
+  #isFounder = false;
   #parts: Parts | undefined;
   #state: "opening" | "open" | "leaving" = "opening";
   #closing: Promise<void> | undefined;
@@ -166,9 +168,9 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
   }
 
   async #open(): Promise<void> {
-    const { advertise, directory, listen, machine, raft } = this.#options;
+    const { advertise, directory, listen, machine } = this.#options;
     assertUnused(machine);
-    // The cluster is loaded first, because a replica that describes itself as new lets the others form another one.
+    // The cluster is loaded first, because a replica that describes itself as new lets a founder form another one.
     this.#clusterId = (await this.#storage.stable.load())?.identity.clusterId;
     if (this.#clusterId === undefined && isDiskMachine(machine) && (await machine.appliedIndex()) > 0) {
       throw new RaftError(
@@ -176,6 +178,7 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
         `the machine has applied commands, but ${directory} has no log: start with both or neither`,
       );
     }
+    this.#isFounder = this.#clusterId === undefined && (await hasFounderMark(directory));
     this.#transport.mount(this.#network.server);
     this.#network.serve((request) => this.#handle(request as Request));
     const port = await this.#network.listen(listen);
@@ -184,10 +187,9 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
       return await this.#start({ clusterId: this.#clusterId, founders: undefined });
     const admission = await admit(this.#describe(), {
       network: this.#network,
+      join: this.#options.join,
       signal: this.#abort.signal,
       report: this.#report,
-      // Members call at least once in a second and two election timeouts. None can know a port that was just chosen.
-      listenMs: listen.port === 0 && advertise === undefined ? 0 : 1_000 + 2 * raft.electionTimeoutMs,
     });
     await this.#start(admission);
     // The first commands must not be acknowledged by the disk of the founder alone.
@@ -203,6 +205,7 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
     assertUnused(machine);
     if (!isDiskMachine(machine)) usedMachines.add(machine);
     this.#clusterId = clusterId;
+    this.#isFounder = false;
     const fsm = withSessions<unknown>(fsmOf(machine, (tag, outcomes) => executor.applied(tag, outcomes)));
     const node = new RaftNode(
       {
@@ -230,6 +233,7 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
     });
     node.on("failed", ({ error }) => this.#fail(error));
     await node.start();
+    await removeFounderMark(options.directory);
     membership.maintain().catch((error: unknown) => {
       // A replica that is leaving expects to be removed.
       if (this.#state !== "leaving") this.#fail(error);
@@ -241,7 +245,7 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
     const leaderAddress =
       this.#parts?.node.state === "running" ? this.#parts.membership.leaderAddress : undefined;
     const instance = this.#instance.toString("hex");
-    return { id, instance, address, join: this.#options.join, clusterId: this.#clusterId, leaderAddress };
+    return { id, instance, address, isFounder: this.#isFounder, clusterId: this.#clusterId, leaderAddress };
   }
 
   async #handle(request: Request): Promise<Description | undefined> {

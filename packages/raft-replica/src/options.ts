@@ -13,9 +13,8 @@ export interface ReplicaOptions<Command, Result, Item = unknown> {
   /** The address on which this replica serves the others. Port 0 is any free one. */
   readonly listen: string | number;
   /**
-   * Addresses of replicas. With an empty directory, this replica joins their cluster. If all of them are new, answer and have the same
-   * list, they form one. Give the first replicas a list with all of their addresses, so that none forms a second cluster after it has lost
-   * its disk. An empty list makes this replica form a cluster alone.
+   * Addresses of replicas, which may include this one. With an empty directory, this replica joins their cluster. After `createCluster`,
+   * it forms a cluster with them instead, or alone if the list is empty.
    */
   readonly join: readonly (string | number)[];
   readonly machine: Machine<Command, Result, Item> | DiskMachine<Command, Result>;
@@ -81,9 +80,7 @@ export function resolveOptions(options: ReplicaOptions<unknown, unknown>): Resol
     throw new TypeError(`expected directory to be a path, got ${JSON.stringify(directory)}`);
   }
   if (!Array.isArray(options.join)) {
-    throw new TypeError(
-      "expected join to be an array with the addresses of the first replicas, or [] to form a cluster alone",
-    );
+    throw new TypeError("expected join to be an array with the addresses of the first replicas, or []");
   }
   if (!Number.isSafeInteger(timeoutMs) || timeoutMs < 1 || timeoutMs >= 2 ** 31) {
     throw new RangeError(`expected timeoutMs to be an integer from 1 to 2147483647, got ${timeoutMs}`);

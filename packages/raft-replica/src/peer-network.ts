@@ -28,7 +28,6 @@ export class PeerNetwork {
   /** The options of outgoing connections. */
   readonly tls: SecureClientSessionOptions | undefined;
   readonly #sockets = new Set<Socket>();
-  #hasRaftCalls = false;
 
   constructor(secret: string | undefined) {
     if (secret === undefined) {
@@ -55,11 +54,6 @@ export class PeerNetwork {
     });
   }
 
-  /** Whether a Raft node has called, which shows that its cluster has a member at this address. */
-  get hasRaftCalls(): boolean {
-    return this.#hasRaftCalls;
-  }
-
   urlOf(address: string): string {
     return `${this.tls === undefined ? "http" : "https"}://${address}`;
   }
@@ -75,9 +69,7 @@ export class PeerNetwork {
     this.server.on("request", (request: Http2ServerRequest, response: Http2ServerResponse) => {
       if (request.url === callPath) {
         void respond(request, response, handle);
-      } else if (request.url.startsWith("/mon.v1.RaftService/")) {
-        this.#hasRaftCalls = true;
-      } else {
+      } else if (!request.url.startsWith("/mon.v1.RaftService/")) {
         response.writeHead(404).end();
       }
     });

@@ -3,25 +3,26 @@ import { expect, it } from "vitest";
 import { obstacleToForming } from "../src/admission.ts";
 import type { Description } from "../src/membership-calls.ts";
 
-const join = ["127.0.0.1:1", "127.0.0.1:2"];
 const replica = (id: string, more: Partial<Description> = {}): Description => ({
   id,
   instance: id,
   address: "127.0.0.1:1",
-  join,
+  isFounder: false,
   clusterId: undefined,
   leaderAddress: undefined,
   ...more,
 });
-const [a, b] = [replica("a"), replica("b")];
+const [a, b] = [replica("a", { isFounder: true }), replica("b")];
 const obstacle = (own: Description, replicas: Description[], errors: RaftError[] = []) =>
   obstacleToForming(own, { replicas, errors })?.message;
 
-it("lets only the lowest id of a complete and common list form a cluster", () => {
+it("lets only a single founder form a cluster, when all replicas of its list have responded", () => {
+  expect(obstacle(a, [])).toBeUndefined();
   expect(obstacle(a, [b, a])).toBeUndefined();
   expect(obstacle(b, [b, a])).toBe("a has not formed one yet");
   expect(obstacle(a, [a], [new RaftError("RAFT_UNREACHABLE", "b is down")])).toBe("b is down");
-  expect(obstacle(a, [b, replica("c")])).toContain("have not formed one yet");
-  expect(obstacle(a, [a, replica("b", { join: ["127.0.0.1:2"] })])).toContain("b has another list");
+  expect(obstacle(b, [b, replica("c")])).toContain("call createCluster once");
+  expect(() => obstacle(b, [b])).toThrow("join names no other replica");
+  expect(() => obstacle(a, [a, replica("b", { isFounder: true })])).toThrow("for both a and b");
   expect(() => obstacle(a, [a, replica("a", { instance: "twin" })])).toThrow("has the id a too");
 });

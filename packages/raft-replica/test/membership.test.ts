@@ -2,6 +2,7 @@ import { rm } from "node:fs/promises";
 import type { RaftError } from "@mon/raft";
 import { expect, it } from "vitest";
 import { freePorts } from "../../../tools/harness/free-port.ts";
+import { createCluster } from "../src/index.ts";
 import { type Opened, replicas, rolesOf } from "./support.ts";
 
 type Three = [Opened, Opened, Opened];
@@ -23,14 +24,18 @@ it("forms one cluster from a common list, and refuses a member that has lost its
   expect(await (await at("a")).list()).toEqual(["x"]);
 });
 
-it("forms no second cluster alone while the members of the first one call it", async () => {
+it("forms no second cluster after the loss of a disk, also while no member can be reached", async () => {
   const { open, root } = await replicas();
-  const a = await open("a", { listen: (await freePorts(1))[0]! });
-  await open("b", { join: [a.address] });
-  await a.close();
+  const a = await open("a");
+  const b = await open("b", { join: [a.address] });
+  await Promise.all([a.close(), b.close()]);
+  await expect(createCluster(`${root}/a`)).rejects.toThrow("call createCluster only once");
   await rm(`${root}/a`, { recursive: true });
-  const again = open("a", { listen: a.address, join: [a.address], raft: { electionTimeoutMs: 60_000 } });
-  await expect(again).rejects.toThrow(`a cluster has a member at ${a.address}`);
+  await expect(open("a")).rejects.toMatchObject({ code: "RAFT_NOT_MEMBER" });
+
+  await createCluster(`${root}/a`);
+  const join = [(await open("b")).address];
+  await expect(open("a", { join })).rejects.toThrow("have a cluster already");
 });
 
 it("elects a leader that a member has never heard of", async () => {

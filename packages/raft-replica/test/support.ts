@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { onTestFinished } from "vitest";
-import { type Machine, openReplica, type Replica, type ReplicaOptions } from "../src/index.ts";
+import { createCluster, type Machine, openReplica, type Replica, type ReplicaOptions } from "../src/index.ts";
 
 /** A list of commands. The result of a command is the new length. */
 export class List implements Machine<unknown, number> {
@@ -28,9 +28,10 @@ export interface Opened extends Replica<unknown, number> {
 
 export type Open = (id: string, options?: Partial<ReplicaOptions<unknown, number>>) => Promise<Opened>;
 
-/** Returns a function that opens replicas in a temporary directory. They are closed when the test ends. */
+/** Returns a function that opens replicas in a temporary directory, where "a" is the founder. They are closed when the test ends. */
 export async function replicas(): Promise<{ open: Open; root: string }> {
   const root = await mkdtemp(`${tmpdir()}/mon-replica-`);
+  await createCluster(`${root}/a`);
   const abort = new AbortController();
   const all: Promise<Opened>[] = [];
   onTestFinished(async () => {

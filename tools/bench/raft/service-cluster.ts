@@ -1,5 +1,6 @@
 import path from "node:path";
 import type { Status } from "@mon/raft";
+import { createCluster } from "@mon/raft-replica";
 import { freePorts } from "../../harness/free-port.ts";
 import { operate } from "../../harness/raft-service/client.ts";
 import { type Cluster, eventually } from "./cluster.ts";
@@ -29,6 +30,7 @@ export class ServiceCluster implements Cluster {
   /** Starts members, logs under `directory`, and waits for a leader. */
   static async start(directory: string, nodeFlags: readonly string[] = []): Promise<ServiceCluster> {
     const ids = ["a", "b", "c"];
+    await createCluster(path.join(directory, ids[0]!));
     const ports = await freePorts(2 * ids.length);
     const join = ids.map((_, at) => ports[2 * at]!);
     const members = ids.map((id, at): Member => {
