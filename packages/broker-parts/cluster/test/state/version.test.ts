@@ -161,6 +161,7 @@ describe("a log that was written before", () => {
     ["with the zone quorum, in version 13 of the commands", "commands-13"],
     ["with the token of a proxy, in version 14 of the commands", "commands-14"],
     ["with the peer secret, in version 15 of the commands", "commands-15"],
+    ["with virtual nodes, in version 15 of the commands", "commands-15-vnodes"],
   ])("%s gives the same outcomes and fingerprints", (_, name) => {
     const url = new URL(`../fixtures/released/${name}.log`, import.meta.url);
     const fsm = new ClusterFsm(undefined, safeDefaultsSince);
