@@ -188,6 +188,15 @@ export class Agent {
         log.warn(fields, "disconnected");
       else log.debug(fields, "disconnected");
     });
+    client.on("route", ({ broker, isDirect, error }) => {
+      const fields = { broker, code: error?.code, reason: error?.message };
+      if (isDirect) log.info(fields, "sending an owner's hosts directly");
+      else if (
+        error !== undefined &&
+        this.#limiter.allows(`route ${broker} ${error.code}`, performance.now())
+      )
+        log.info(fields, "sending an owner's hosts through the connected broker");
+    });
     client.on("rejected", ({ samples, reports, rejections }) => {
       for (const { name, reason, field, message } of rejections) {
         if (!this.#limiter.allows(`rejected ${reason} ${name}`, performance.now())) continue;

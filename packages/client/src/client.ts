@@ -14,7 +14,7 @@ import {
 } from "@mon/proto";
 import { BrokerRotation } from "./backoff.ts";
 import type { ClaimCall } from "./claim-call.ts";
-import { type Clock, systemClock, systemRandom, type Timer } from "./clock.ts";
+import { type Clock, pause, systemClock, systemRandom, type Timer } from "./clock.ts";
 import { BrokerConnection } from "./connection.ts";
 import { Descriptions, type MetricDescription } from "./descriptions.ts";
 import { abortError, ClientError } from "./errors.ts";
@@ -23,11 +23,19 @@ import type { Count, LedgerSnapshot } from "./ledger.ts";
 import { Link, type LinkEnd } from "./link.ts";
 import { machineHeaders } from "./machine.ts";
 import { type ClientOptions, type ResolvedOptions, resolveOptions } from "./options.ts";
+import { OwnerRoutes } from "./owner-routes.ts";
 import { Placement } from "./placement.ts";
 import { Presence, type PresenceCalls, type Registration } from "./presence.ts";
 import { RefusalPatience } from "./refusal-patience.ts";
-import { type AnySampleInput, type ReportInput, reportBytes } from "./report-bytes.ts";
-import { type DropReason, type EncodedReport, type Mark, type PushResult, ReportSession } from "./session.ts";
+import { type AnySampleInput, decodeHostId, type ReportInput, reportBytes } from "./report-bytes.ts";
+import {
+  type DropReason,
+  type EncodedReport,
+  type Mark,
+  type PushResult,
+  ReportSession,
+  type Route,
+} from "./session.ts";
 import type { Settlement } from "./settlement.ts";
 
 /** A part of the list of an agent's scrape targets. */
@@ -51,6 +59,8 @@ export interface MonClientEvents {
       readonly retryMs: number | undefined;
     },
   ];
+  /** The scraped reports of a broker's hosts now go to it directly, or a connection for that has ended or failed. */
+  route: [{ readonly broker: string; readonly isDirect: boolean; readonly error?: ClientError | undefined }];
   /** A broker rejected samples or reports permanently. The counts are complete, but `rejections` lists at most 1,000. */
   rejected: [
     { readonly samples: number; readonly reports: number; readonly rejections: readonly Rejection[] },
@@ -82,7 +92,8 @@ interface RegistrationWaiter {
 }
 
 /**
- * Sends reports to brokers: buffers them, sends numbered batches on one stream, retries what has no outcome, fails over.
+ * Sends reports to brokers: buffers them, sends numbered batches on a stream, retries what has no outcome, fails over. Scraped
+ * reports of many hosts go to their owners on further streams.
  *
  *     idle ─start▶ running ─stop▶ stopping ─▶ stopped
  *       └───────────────stop────────────────────▲
@@ -98,6 +109,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   readonly #presence: Presence;
   readonly #descriptions: Descriptions;
   readonly #placement = new Placement();
+  readonly #routes: OwnerRoutes;
   readonly #halt = new AbortController();
   /** The running probes, by broker. */
   readonly #probes = new Map<string, Promise<boolean>>();
@@ -106,6 +118,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   readonly #drops = new Map<DropReason, { reports: number; samples: number }>();
   #state: ClientState = "idle";
   #broker: string | undefined;
+  #clusterId = "";
   #link: Link | undefined;
   #targetCalls: Client<typeof TargetService> | undefined;
   #groupCalls: Client<typeof ScrapeGroupService> | undefined;
@@ -131,6 +144,22 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     this.#patience = new RefusalPatience(random);
     this.#presence = new Presence(this.#clock);
     this.#descriptions = new Descriptions(this.#clock);
+    this.#routes = new OwnerRoutes({
+      options: this.#options,
+      session: this.#session,
+      clock: this.#clock,
+      random,
+      signal: this.#halt.signal,
+      placement: this.#placement,
+      mainBroker: () => this.#broker,
+      refreshRing: () => this.#refreshRing(),
+      verify: (connection) => this.#verify(connection),
+      onSettled: (settlement) => this.#noteOutcome(settlement),
+      onChange: (change) => {
+        this.#link?.wake();
+        this.#emitLater("route", change);
+      },
+    });
   }
 
   /** The state of the client. */
@@ -190,11 +219,17 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
       this.#noteDrop("stopped", { reports: 1, samples: encoded.samples });
       return "dropped";
     }
-    const { result, dropped } = this.#session.push(encoded, monotonicNow(this.#clock), onDone);
+    const { result, dropped, lane } = this.#session.push(
+      encoded,
+      monotonicNow(this.#clock),
+      onDone,
+      this.#routeOf(encoded),
+    );
     if (dropped.reports > 0)
       this.#noteDrop(this.#session.fits(encoded) ? "buffer-full" : "too-large", dropped);
     if (result === "displaced") this.#resolveFlushes();
-    this.#link?.wake();
+    if (lane === this.#session.main) this.#link?.wake();
+    else this.#routes.wake(lane);
     return result;
   }
 
@@ -216,6 +251,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     if (signal?.aborted) throw abortError(signal);
     const mark = this.#session.mark();
     this.#link?.wake();
+    this.#routes.wake();
     if (mark.remaining === 0) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const waiter: Waiter = { mark, resolve };
@@ -323,9 +359,9 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     const ended = new AbortController();
     const attempts = async (): Promise<void> => {
       while (!ended.signal.aborted && !(await this.#presence.leave()))
-        await this.#pause(leaveRetryMs, ended.signal);
+        await pause(this.#clock, leaveRetryMs, ended.signal);
     };
-    await Promise.race([attempts(), this.#pause(timeoutMs, ended.signal)]);
+    await Promise.race([attempts(), pause(this.#clock, timeoutMs, ended.signal)]);
     ended.abort();
   }
 
@@ -351,7 +387,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
       await this.flush({ signal: this.#halt.signal }).catch(() => {}); // What is left at the deadline is dropped below.
       this.#link?.drain();
       if (this.#broker === undefined) this.#halt.abort();
-      await this.#running;
+      await Promise.all([this.#running, this.#routes.close()]);
       deadline.clear();
     }
     this.#halt.abort();
@@ -371,6 +407,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
         broker,
         options: this.#options,
         session: this.#session,
+        lane: this.#session.main,
         clock: this.#clock,
         signal,
         onConnected: (connection) => this.#noteConnected(broker, connection),
@@ -390,7 +427,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
       const retryMs = isLast ? undefined : this.#rotation.retry(end.why);
       this.#noteDisconnected(broker, end, retryMs);
       if (retryMs === undefined) return;
-      await this.#pause(retryMs, signal);
+      await pause(this.#clock, retryMs, signal);
     }
   }
 
@@ -407,7 +444,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
         link.leave(new ClientError("CLIENT_PING_TIMEOUT", text, { broker: link.broker }));
         return;
       }
-      await this.#pause(silenceTimeoutMs, silence);
+      await pause(this.#clock, silenceTimeoutMs, silence);
     }
   }
 
@@ -425,18 +462,6 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const timer = this.#clock.setTimeout(() => resolve(false), this.#options.silenceTimeoutMs);
     return await Promise.race([probe, promise]).finally(() => timer.clear());
-  }
-
-  /** Waits, at most until the signal is aborted. */
-  async #pause(ms: number, signal: AbortSignal): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = this.#clock.setTimeout(resolve, ms);
-    const onAbort = (): void => resolve();
-    signal.addEventListener("abort", onAbort, { once: true });
-    if (signal.aborted) resolve();
-    await promise;
-    timer.clear();
-    signal.removeEventListener("abort", onAbort);
   }
 
   #noteConnected(broker: string, connection: BrokerConnection): void {
@@ -467,14 +492,41 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     };
   }
 
-  #noteRegistered(hostId: string, response: RegisterResponse): void {
+  #routeOf({ scraped, bytes }: EncodedReport): Route | undefined {
+    if (scraped !== true || !this.#options.preferOwner) return undefined;
+    const hostId = decodeHostId(bytes);
+    return { hostId, lane: this.#routes.laneOf(hostId) };
+  }
+
+  /** Checks an owner. Behind NAT, its advertised address may lead to a broker of another cluster. */
+  async #verify(connection: BrokerConnection): Promise<void> {
+    const response = await this.#presence.ask(this.#callsOf(connection));
+    if (response === undefined) throw stopped();
+    if (response.clusterId === this.#clusterId) return;
+    const broker = connection.authority;
+    throw new ClientError("CLIENT_CONNECT_FAILED", `${broker} is not a member of the cluster`, { broker });
+  }
+
+  #refreshRing(): void {
+    this.#presence.ask().then(
+      (response) => response !== undefined && this.#learn(response),
+      () => {}, // An outdated ring only causes forwarding, until the next attempt.
+    );
+  }
+
+  #learn(response: RegisterResponse): void {
     this.#session.narrow({ samplesMax: response.samplesMax, messageBytesMax: response.messageBytesMax });
     const { protocol } = new URL(this.#rotation.current);
     this.#rotation.learn(response.brokerAddresses.map((address) => `${protocol}//${address}`));
-    if (this.#options.preferOwner) {
-      this.#placement.learn(response.ring, protocol);
-      this.#follow();
-    }
+    if (!this.#options.preferOwner) return;
+    this.#clusterId = response.clusterId;
+    this.#placement.learn(response.ring, protocol);
+    this.#routes.plan();
+  }
+
+  #noteRegistered(hostId: string, response: RegisterResponse): void {
+    this.#learn(response);
+    if (this.#options.preferOwner) this.#follow();
     for (const waiter of this.#registrations) {
       if (waiter.hostId === hostId) waiter.resolve(response);
     }
@@ -501,6 +553,10 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
       const text = `${link.broker} refuses all reports for now: trying another broker`;
       link.leave(new ClientError("CLIENT_REFUSED", text, { broker: link.broker }));
     }
+    this.#noteOutcome(settlement);
+  }
+
+  #noteOutcome(settlement: Settlement): void {
     const { reports, samples } = settlement.rejected;
     if (reports > 0 || samples > 0) {
       this.#emitLater("rejected", { reports, samples, rejections: settlement.rejections });
@@ -534,7 +590,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     }
   }
 
-  #emitLater<K extends "connected" | "disconnected" | "rejected">(
+  #emitLater<K extends "connected" | "disconnected" | "rejected" | "route">(
     name: K,
     event: MonClientEvents[K][0],
   ): void {

@@ -22,3 +22,15 @@ export const systemClock: Clock = {
 
 /** `Math.random`, which is good enough to spread reconnects. */
 export const systemRandom: Random = { next: () => Math.random() };
+
+/** Waits, at most until the signal is aborted. */
+export async function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const timer = clock.setTimeout(resolve, ms);
+  const onAbort = (): void => resolve();
+  signal.addEventListener("abort", onAbort, { once: true });
+  if (signal.aborted) resolve();
+  await promise;
+  timer.clear();
+  signal.removeEventListener("abort", onAbort);
+}

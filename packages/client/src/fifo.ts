@@ -31,6 +31,14 @@ export class Fifo<T> {
     return item;
   }
 
+  /** Takes all items out. O(length). */
+  takeAll(): T[] {
+    const items = this.#items.slice(this.#head);
+    this.#items = [];
+    this.#head = 0;
+    return items;
+  }
+
   /** Puts items before the first, keeping their order. */
   prepend(items: readonly T[]): void {
     this.#items = items.concat(this.#items.slice(this.#head));

@@ -5,7 +5,7 @@ import { BrokerConnection } from "./connection.ts";
 import { ClientError } from "./errors.ts";
 import type { ResolvedOptions } from "./options.ts";
 import { reportStream } from "./report-stream.ts";
-import type { Batch, ReportSession } from "./session.ts";
+import type { Batch, ReportLane, ReportSession } from "./session.ts";
 import type { Settlement } from "./settlement.ts";
 import { SilenceWatch } from "./silence-watch.ts";
 
@@ -24,6 +24,7 @@ export interface LinkDeps {
   readonly broker: string;
   readonly options: ResolvedOptions;
   readonly session: ReportSession;
+  readonly lane: ReportLane;
   readonly clock: Clock;
   /** Ends the link immediately. */
   readonly signal: AbortSignal;
@@ -34,7 +35,7 @@ export interface LinkDeps {
 }
 
 /**
- * One connection with one `Report` stream. It takes batches from the session as fast as the window and the transport allow, and
+ * One connection with one `Report` stream. It takes batches from its lane as fast as the window and the transport allow, and
  * passes their outcomes back. When the link ends, batches without an outcome are queued again.
  */
 export class Link {
@@ -51,11 +52,11 @@ export class Link {
 
   constructor(deps: LinkDeps) {
     this.#deps = deps;
-    const { clock, options, session, onSilent } = deps;
+    const { clock, options, lane, onSilent } = deps;
     this.#silence = new SilenceWatch({
       clock,
       timeoutMs: options.silenceTimeoutMs,
-      isOwed: () => this.#connection === undefined || session.batchesUnderWay > 0,
+      isOwed: () => this.#connection === undefined || lane.underWay.size > 0,
       ask: () => this.#connection?.ping(() => this.#silence.heard()),
       onSilent,
     });
@@ -87,7 +88,7 @@ export class Link {
 
   /** Connects and carries reports until the link ends. Never rejects. Call it once. */
   async run(): Promise<LinkEnd> {
-    const { broker, options, session, clock, signal } = this.#deps;
+    const { broker, options, session, lane, clock, signal } = this.#deps;
     const onAbort = (): void => this.#abort.abort();
     signal.addEventListener("abort", onAbort, { once: true });
     if (signal.aborted) onAbort();
@@ -114,7 +115,7 @@ export class Link {
       signal.removeEventListener("abort", onAbort);
       this.#silence.stop();
       for (const timer of [this.#ackTimer, this.#wakeTimer, this.#drainTimer]) timer?.clear();
-      session.disconnect();
+      session.disconnect(lane);
       this.wake();
       await this.#connection?.close();
     }
@@ -122,10 +123,10 @@ export class Link {
 
   /** Batches for the stream; ends when the link drains, which closes the sending side. */
   async *#batches(): AsyncGenerator<Batch> {
-    const { session, clock } = this.#deps;
+    const { session, lane, clock } = this.#deps;
     // The transport may pull once more after the link has ended; that batch would be lost.
     while (this.#state === "open") {
-      const batch = session.next(monotonicNow(clock));
+      const batch = session.next(monotonicNow(clock), lane);
       if (batch !== undefined) {
         this.#silence.expectAnswer();
         yield batch;
@@ -138,10 +139,10 @@ export class Link {
   }
 
   #settle({ sequence, outcome }: ReportResponse): void {
-    const { broker, session, clock } = this.#deps;
+    const { broker, session, lane, clock } = this.#deps;
     this.#silence.heard();
     const settlement =
-      outcome === undefined ? undefined : session.settle(sequence, outcome, monotonicNow(clock));
+      outcome === undefined ? undefined : session.settle(sequence, outcome, monotonicNow(clock), lane);
     if (settlement === undefined) {
       const text = `the broker answered batch ${sequence}, which is not in flight or has no outcome`;
       throw new ClientError("CLIENT_PROTOCOL", text, { broker });
@@ -152,28 +153,28 @@ export class Link {
   }
 
   #endWhenDrained(): void {
-    if (this.#deps.session.batchesUnderWay > 0 || this.#drainTimer !== undefined) return;
+    if (this.#deps.lane.underWay.size > 0 || this.#drainTimer !== undefined) return;
     this.#drainTimer = this.#deps.clock.setTimeout(() => this.#abort.abort(), drainTimeoutMs);
   }
 
   /** Wakes when refused reports are due or the linger time of the first report has passed. */
   #armWakeTimer(): void {
-    const { session, clock } = this.#deps;
+    const { session, lane, clock } = this.#deps;
     this.#wakeTimer?.clear();
-    const atMs = session.wakeAtMs();
+    const atMs = session.wakeAtMs(lane);
     if (atMs === undefined) return;
     this.#wakeTimer = clock.setTimeout(() => this.wake(), Math.max(1, atMs - monotonicNow(clock)));
   }
 
   /** Enforces the ack timeout with a single timer that checks the session when it fires, rather than with one timer per batch. */
   #armAckTimer(): void {
-    const { broker, options, session, clock } = this.#deps;
-    const sinceMs = session.unackedSinceMs ?? monotonicNow(clock);
+    const { broker, options, lane, clock } = this.#deps;
+    const sinceMs = lane.unackedSinceMs ?? monotonicNow(clock);
     const waitMs = Math.max(1, sinceMs + options.ackTimeoutMs - monotonicNow(clock));
     this.#ackTimer = clock.setTimeout(() => {
-      const unackedMs = monotonicNow(clock) - (session.unackedSinceMs ?? monotonicNow(clock));
+      const unackedMs = monotonicNow(clock) - (lane.unackedSinceMs ?? monotonicNow(clock));
       if (unackedMs < options.ackTimeoutMs) return this.#armAckTimer();
-      const text = `no outcome within ${options.ackTimeoutMs} ms, with ${session.batchesUnderWay} batches in flight`;
+      const text = `no outcome within ${options.ackTimeoutMs} ms, with ${lane.underWay.size} batches in flight`;
       this.leave(new ClientError("CLIENT_ACK_TIMEOUT", text, { broker }));
     }, waitMs);
   }

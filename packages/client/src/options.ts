@@ -69,8 +69,9 @@ export interface ClientOptions {
   /** Upper bound of any wait before a reconnect, in milliseconds. Default 30,000. */
   readonly backoffMsMax?: number;
   /**
-   * Whether the client moves to the broker that owns the host it registered first, which spreads clients over brokers and saves
-   * a hop. Default true. Otherwise it stays with a random broker until that fails or closes the connection.
+   * Whether the client moves to the broker that owns the host it registered first, and sends the scraped reports of many
+   * hosts to their owners. That spreads the load over brokers and saves a hop. Default true. Otherwise it stays with a random broker until that
+   * fails or closes the connection.
    */
   readonly preferOwner?: boolean;
   /** How long `stop` waits for outcomes, in milliseconds. Default 5,000. The rest is dropped. */

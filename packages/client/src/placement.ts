@@ -63,7 +63,18 @@ export class Placement {
 
   /** Avoids a failed broker for ten minutes. @param atMs - the monotonic time */
   shun(broker: string, atMs: number): void {
-    if ([...this.#brokers.values()].includes(broker)) this.#shunned.set(broker, atMs + shunMs);
+    if (this.isAdvertised(broker)) this.#shunned.set(broker, atMs + shunMs);
+  }
+
+  /** Whether a member of the ring has this address. */
+  isAdvertised(broker: string | undefined): boolean {
+    return [...this.#brokers.values()].some((address) => address === broker);
+  }
+
+  /** Returns the address of a host's current owner, also if that has failed; undefined if it is unknown. O(1). */
+  ownerOf(hostId: string, nowMs: number): string | undefined {
+    const owner = this.#placing?.ownerOf(hostId, nowMs);
+    return owner === undefined ? undefined : this.#brokers.get(owner);
   }
 
   /**
@@ -73,15 +84,18 @@ export class Placement {
    * @param atMs - `nowMs` by the monotonic clock
    */
   of(hostId: string, nowMs: number, atMs: number = nowMs): Place | undefined {
-    const ring = this.#ring;
-    const shardBucketMs = ring?.parameters.shardBucketMs ?? 1;
-    const owner = shardBucketMs === 1 ? undefined : ring?.ownerOf(hostId, nowMs);
-    if (owner === undefined) return undefined;
-    const broker = this.#brokers.get(owner);
+    const shardBucketMs = this.#placing?.parameters.shardBucketMs;
+    if (shardBucketMs === undefined) return undefined;
+    const broker = this.ownerOf(hostId, nowMs);
     const isShunned = broker !== undefined && (this.#shunned.get(broker) ?? Number.NEGATIVE_INFINITY) > atMs;
     return {
       broker: isShunned ? undefined : broker,
       forMs: bucketStart(hostId, nowMs, shardBucketMs) + shardBucketMs - nowMs,
     };
+  }
+
+  /** The ring, unless it places each report separately. */
+  get #placing(): HashRing | undefined {
+    return this.#ring?.parameters.shardBucketMs === 1 ? undefined : this.#ring;
   }
 }

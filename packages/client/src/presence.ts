@@ -38,7 +38,10 @@ interface Host {
 export class Presence {
   readonly #clock: Clock;
   readonly #hosts = new Map<string, Host>();
+  /** The calls of {@link ask} that have no response yet. */
+  readonly #asking = new Set<Promise<unknown>>();
   #calls: PresenceCalls | undefined;
+  #isLeaving = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -77,6 +80,20 @@ export class Presence {
     return response;
   }
 
+  /**
+   * Repeats the first host's registration only for its response, which has the cluster's id and its ring.
+   *
+   * @param calls - by default those of the connected broker
+   * @returns undefined if there is no such host or broker, or after {@link leave}
+   */
+  async ask(calls: PresenceCalls | undefined = this.#calls): Promise<RegisterResponse | undefined> {
+    const [host] = this.#hosts.values();
+    if (calls === undefined || host === undefined || this.#isLeaving) return undefined;
+    const call = calls.register(host.registration);
+    this.#asking.add(call);
+    return await call.finally(() => this.#asking.delete(call));
+  }
+
   /** A broker is connected: registers every host with it. `onRegistered` gets each answer. */
   connect(calls: PresenceCalls, onRegistered: (hostId: string, response: RegisterResponse) => void): void {
     this.#calls = calls;
@@ -90,6 +107,9 @@ export class Presence {
 
   /** Sends the last heartbeat of each host. Once a broker has it, the host is removed. It never rejects. @returns whether none is left */
   async leave(): Promise<boolean> {
+    this.#isLeaving = true;
+    // A registration that a broker handles after the last heartbeat would undo it.
+    if (this.#asking.size > 0) await Promise.allSettled(this.#asking);
     const calls = this.#calls;
     const leave = async ([hostId, host]: [string, Host]): Promise<void> => {
       if (calls === undefined) return;

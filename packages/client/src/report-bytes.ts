@@ -103,6 +103,12 @@ export function decodeSamples(report: Uint8Array): SampleInput[] {
   });
 }
 
+/** Returns the host of an encoded report. */
+export function decodeHostId(report: Uint8Array): string {
+  const [field] = fieldsOf(report, 1);
+  return field?.string() ?? "";
+}
+
 /** Yields a reader at each field with a number. The caller must read the field before it continues. */
 function* fieldsOf(message: Uint8Array, wanted: number): Generator<BinaryReader, void, void> {
   for (const reader = new BinaryReader(message); reader.pos < reader.len; ) {

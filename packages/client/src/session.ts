@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { freeBuffer } from "@mon/base/internal";
 import type { Outcome } from "@mon/proto";
-import { Fifo } from "./fifo.ts";
+import { Lane } from "./lane.ts";
 import { type Count, Ledger, type LedgerSnapshot } from "./ledger.ts";
 import { type ReportOutcome, reportOutcomes, type Settlement, settlementOf } from "./settlement.ts";
 
@@ -65,11 +65,23 @@ interface Held extends EncodedReport {
   readonly order: number;
   readonly pushedAtMs: number;
   readonly onDone: (() => void) | undefined;
+  readonly host: HostLane | undefined;
 }
 
-interface Refused {
-  readonly held: Held;
-  readonly dueMs: number;
+/** The reports that go through one connection. */
+export type ReportLane = Lane<Held>;
+
+/** The host of a report, and the lane that it should take. The default is the main lane. */
+export interface Route {
+  readonly hostId: string;
+  readonly lane: ReportLane | undefined;
+}
+
+/** The lane that holds a host's reports, and their number. */
+interface HostLane {
+  readonly hostId: string;
+  lane: ReportLane;
+  reports: number;
 }
 
 interface PendingMark {
@@ -88,16 +100,20 @@ interface PendingMark {
  * Only `push` into a full buffer (the oldest waiting reports, never those in flight) and `abandon` drop reports. At any
  * time `sent = acked + rejected + dropped + buffered`, in reports and in samples.
  *
- * Every method is O(reports of one batch), except `disconnect` and `abandon`: O(buffered).
+ * Each connection has a lane with its own queue and window, and all lanes share the limits of the buffer. A host changes its lane only
+ * while it has no report in the buffer, or with all of them, so its reports never overtake each other on different connections.
+ *
+ * Every method is O(reports of one batch), except `disconnect`, `closeLane` and `abandon`: O(buffered).
  */
 export class ReportSession {
+  /** The lane of the main connection, which is never closed. */
+  readonly main: ReportLane = new Lane();
   readonly #options: SessionOptions;
   #batchSamplesMax: number;
   #messageBytesMax: number;
   readonly #ledger = new Ledger();
-  readonly #waiting = new Fifo<Held>();
-  readonly #refused = new Fifo<Refused>();
-  readonly #underWay = new Map<number, readonly Held[]>();
+  readonly #lanes = new Set([this.main]);
+  readonly #hosts = new Map<string, HostLane>();
   readonly #marks = new Set<PendingMark>();
   #bufferedReports = 0;
   #bufferedBytes = 0;
@@ -105,8 +121,6 @@ export class ReportSession {
   #underWayBytes = 0;
   #nextOrder = 0;
   #nextSequence = 1;
-  #refusedDueMs = 0;
-  #unackedSinceMs: number | undefined;
 
   constructor(options: SessionOptions) {
     this.#options = options;
@@ -129,14 +143,20 @@ export class ReportSession {
     return this.#bufferedBytes;
   }
 
-  /** Batches without an outcome. */
-  get batchesUnderWay(): number {
-    return this.#underWay.size;
+  openLane(): ReportLane {
+    const lane: ReportLane = new Lane();
+    this.#lanes.add(lane);
+    return lane;
   }
 
-  /** The time since which batches have been in flight without any outcome arriving; undefined if none is in flight. */
-  get unackedSinceMs(): number | undefined {
-    return this.#unackedSinceMs;
+  /** Moves all reports of a lane to the main lane, in the order of their pushes. */
+  closeLane(lane: ReportLane): void {
+    this.disconnect(lane);
+    this.#lanes.delete(lane);
+    const moved = [...lane.refused.takeAll().map(({ held }) => held), ...lane.waiting.takeAll()];
+    if (moved.length === 0) return;
+    for (const { host } of moved) if (host !== undefined) host.lane = this.main;
+    this.main.waiting.prepend(moved.concat(this.main.waiting.takeAll()).sort((a, b) => a.order - b.order));
   }
 
   /**
@@ -161,9 +181,14 @@ export class ReportSession {
    * Adds a report.
    *
    * @param onDone - called when the report leaves the buffer, except by `abandon`
-   * @returns the result, and what was dropped: older reports, or itself
+   * @returns the result; what was dropped, which is older reports or itself; and the lane that has got it
    */
-  push(report: EncodedReport, nowMs: number, onDone?: () => void): { result: PushResult; dropped: Count } {
+  push(
+    report: EncodedReport,
+    nowMs: number,
+    onDone?: () => void,
+    route?: Route,
+  ): { result: PushResult; dropped: Count; lane?: ReportLane } {
     if (!this.fits(report) || !this.#canMakeRoomFor(report)) {
       this.#ledger.countDropped(report.samples);
       return { result: "dropped", dropped: { reports: 1, samples: report.samples } };
@@ -177,6 +202,8 @@ export class ReportSession {
       reports += 1;
       samples += oldest.samples;
     }
+    const host = route && this.#enter(route);
+    const lane = host?.lane ?? this.main;
     const held: Held = {
       bytes: report.bytes,
       samples: report.samples,
@@ -186,13 +213,14 @@ export class ReportSession {
       order: this.#nextOrder,
       pushedAtMs: nowMs,
       onDone,
+      host,
     };
     this.#nextOrder += 1;
     this.#bufferedReports += 1;
     this.#bufferedBytes += report.bytes.length;
-    this.#waiting.push(held);
+    lane.waiting.push(held);
     this.#ledger.accept(report.samples);
-    return { result: reports > 0 ? "displaced" : "buffered", dropped: { reports, samples } };
+    return { result: reports > 0 ? "displaced" : "buffered", dropped: { reports, samples }, lane };
   }
 
   /** Counts reports that were dropped without entering the buffer. */
@@ -204,23 +232,23 @@ export class ReportSession {
    * The next batch to send, which is in flight from now on; undefined when the window is full, nothing waits, or the linger
    * time has not passed. Refused reports whose delay has passed go first.
    */
-  next(nowMs: number): Batch | undefined {
-    if (this.#underWay.size >= this.#options.windowBatches) return undefined;
-    if (!this.#isBatchDue(nowMs)) return undefined;
-    const reports = this.#takeBatch(nowMs);
+  next(nowMs: number, lane: ReportLane = this.main): Batch | undefined {
+    if (lane.underWay.size >= this.#options.windowBatches) return undefined;
+    if (!this.#isBatchDue(nowMs, lane)) return undefined;
+    const reports = this.#takeBatch(nowMs, lane);
     const sequence = this.#takeSequence();
-    this.#underWay.set(sequence, reports);
+    lane.underWay.set(sequence, reports);
     this.#underWayReports += reports.length;
     this.#underWayBytes += bytesOf(reports);
-    this.#unackedSinceMs ??= nowMs;
+    lane.unackedSinceMs ??= nowMs;
     return { sequence, reports };
   }
 
   /** When to call `next` again without further input; undefined when only input can change its result. */
-  wakeAtMs(): number | undefined {
-    if (this.#underWay.size >= this.#options.windowBatches) return undefined;
-    const refusedMs = this.#refused.at(0)?.dueMs;
-    const first = this.#waiting.at(0);
+  wakeAtMs(lane: ReportLane = this.main): number | undefined {
+    if (lane.underWay.size >= this.#options.windowBatches) return undefined;
+    const refusedMs = lane.refused.at(0)?.dueMs;
+    const first = lane.waiting.at(0);
     const lingerMs = first === undefined ? undefined : first.pushedAtMs + this.#options.lingerMs;
     if (refusedMs === undefined) return lingerMs;
     return lingerMs === undefined ? refusedMs : Math.min(refusedMs, lingerMs);
@@ -231,13 +259,18 @@ export class ReportSession {
    *
    * @returns the settlement, or undefined if no batch with this number is in flight
    */
-  settle(sequence: number, outcome: Outcome, nowMs: number): Settlement | undefined {
-    const reports = this.#underWay.get(sequence);
+  settle(
+    sequence: number,
+    outcome: Outcome,
+    nowMs: number,
+    lane: ReportLane = this.main,
+  ): Settlement | undefined {
+    const reports = lane.underWay.get(sequence);
     if (reports === undefined) return undefined;
-    this.#underWay.delete(sequence);
+    lane.underWay.delete(sequence);
     this.#underWayReports -= reports.length;
     this.#underWayBytes -= bytesOf(reports);
-    this.#unackedSinceMs = this.#underWay.size === 0 ? undefined : nowMs;
+    lane.unackedSinceMs = lane.underWay.size === 0 ? undefined : nowMs;
 
     const sampleCounts = reports.map((held) => held.samples);
     const settlement = settlementOf(sampleCounts, outcome);
@@ -254,28 +287,28 @@ export class ReportSession {
     if (refused.size > 0) {
       const delayMs = Math.min(Math.max(outcome.retryDelayMs, retryDelayMsMin), retryDelayMsMax);
       // A later refusal never overtakes an earlier one, so that the queue stays ordered by due time.
-      this.#refusedDueMs = Math.max(this.#refusedDueMs, nowMs + delayMs);
+      lane.refusedDueMs = Math.max(lane.refusedDueMs, nowMs + delayMs);
       for (const index of settlement.refused) {
         const held = reports[index];
-        if (held !== undefined) this.#refused.push({ held, dueMs: this.#refusedDueMs });
+        if (held !== undefined) lane.refused.push({ held, dueMs: lane.refusedDueMs });
       }
     }
     return settlement;
   }
 
   /** Puts all reports in flight back at the front of the queue, in their original order. Call it when the stream has ended. */
-  disconnect(): void {
-    const reports = [...this.#underWay.values()].flat().sort((a, b) => a.order - b.order);
-    this.#underWay.clear();
-    this.#underWayReports = 0;
-    this.#underWayBytes = 0;
-    this.#unackedSinceMs = undefined;
-    this.#waiting.prepend(reports);
+  disconnect(lane: ReportLane = this.main): void {
+    const reports = [...lane.underWay.values()].flat().sort((a, b) => a.order - b.order);
+    lane.underWay.clear();
+    this.#underWayReports -= reports.length;
+    this.#underWayBytes -= bytesOf(reports);
+    lane.unackedSinceMs = undefined;
+    lane.waiting.prepend(reports);
   }
 
   /** Empties the buffer. Its reports are dropped, except that those with `onDone` stay with their caller and count as buffered. */
   abandon(): Count {
-    this.disconnect();
+    for (const lane of this.#lanes) this.disconnect(lane);
     let reports = 0;
     let samples = 0;
     for (let held = this.#takeOldestWaiting(); held !== undefined; held = this.#takeOldestWaiting()) {
@@ -319,27 +352,40 @@ export class ReportSession {
     );
   }
 
-  /** The older of the first waiting and the first refused report. */
-  #takeOldestWaiting(): Held | undefined {
-    const waiting = this.#waiting.at(0);
-    const refused = this.#refused.at(0)?.held;
-    if (refused === undefined) return this.#waiting.shift();
-    if (waiting === undefined || refused.order < waiting.order) return this.#refused.shift()?.held;
-    return this.#waiting.shift();
+  /** Counts a further report of a host. */
+  #enter({ hostId, lane = this.main }: Route): HostLane {
+    const host = this.#hosts.get(hostId) ?? { hostId, lane, reports: 0 };
+    if (host.reports++ === 0) this.#hosts.set(hostId, host);
+    return host;
   }
 
-  #isBatchDue(nowMs: number): boolean {
-    const refused = this.#refused.at(0);
+  /** Removes the oldest report among the first waiting and the first refused one of each lane. */
+  #takeOldestWaiting(): Held | undefined {
+    let oldest: { readonly held: Held; readonly queue: { shift(): unknown } } | undefined;
+    const consider = (held: Held | undefined, queue: { shift(): unknown }): void => {
+      if (held !== undefined && (oldest === undefined || held.order < oldest.held.order))
+        oldest = { held, queue };
+    };
+    for (const { waiting, refused } of this.#lanes) {
+      consider(waiting.at(0), waiting);
+      consider(refused.at(0)?.held, refused);
+    }
+    oldest?.queue.shift();
+    return oldest?.held;
+  }
+
+  #isBatchDue(nowMs: number, lane: ReportLane): boolean {
+    const refused = lane.refused.at(0);
     if (refused !== undefined && refused.dueMs <= nowMs) return true;
-    const first = this.#waiting.at(0);
+    const first = lane.waiting.at(0);
     if (first === undefined) return false;
     const lingers = this.#options.lingerMs > 0 && this.#marks.size === 0;
     if (!lingers || nowMs >= first.pushedAtMs + this.#options.lingerMs) return true;
     // A full batch gains nothing by waiting.
     let bytes = 0;
     let samples = 0;
-    for (let index = 0; index < this.#waiting.length; index += 1) {
-      const held = this.#waiting.at(index) as Held; // The index is below the length.
+    for (let index = 0; index < lane.waiting.length; index += 1) {
+      const held = lane.waiting.at(index) as Held; // The index is below the length.
       bytes += held.bytes.length + reportOverheadBytes;
       samples += held.samples;
       if (index + 1 >= this.#options.batchReportsMax) return true;
@@ -353,7 +399,7 @@ export class ReportSession {
   }
 
   /** Removes the reports of a batch: as many as its limits allow, and at least one. */
-  #takeBatch(nowMs: number): readonly Held[] {
+  #takeBatch(nowMs: number, lane: ReportLane): readonly Held[] {
     const reports: Held[] = [];
     let bytes = 0;
     let samples = 0;
@@ -372,17 +418,17 @@ export class ReportSession {
       samples += held.samples;
     };
     for (
-      let head = this.#refused.at(0);
+      let head = lane.refused.at(0);
       head !== undefined && head.dueMs <= nowMs;
-      head = this.#refused.at(0)
+      head = lane.refused.at(0)
     ) {
       if (!takes(head.held)) return reports;
       add(head.held);
-      this.#refused.shift();
+      lane.refused.shift();
     }
-    for (let head = this.#waiting.at(0); takes(head); head = this.#waiting.at(0)) {
+    for (let head = lane.waiting.at(0); takes(head); head = lane.waiting.at(0)) {
       add(head);
-      this.#waiting.shift();
+      lane.waiting.shift();
     }
     return reports;
   }
@@ -402,6 +448,7 @@ export class ReportSession {
   #release(held: Held): void {
     this.#bufferedReports -= 1;
     this.#bufferedBytes -= held.bytes.length;
+    if (held.host !== undefined && --held.host.reports === 0) this.#hosts.delete(held.host.hostId);
     held.onDone?.();
     for (const mark of this.#marks) {
       if (held.order >= mark.order) continue;

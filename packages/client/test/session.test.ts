@@ -92,7 +92,7 @@ test("a full buffer drops the oldest waiting report for a new one", () => {
   const it = session({ bufferReportsMax: 2 });
   it.push(reportOf(1, 3), 0);
   it.push(reportOf(2), 0);
-  expect(it.push(reportOf(3), 0)).toEqual({ result: "displaced", dropped: { reports: 1, samples: 3 } });
+  expect(it.push(reportOf(3), 0)).toMatchObject({ result: "displaced", dropped: { reports: 1, samples: 3 } });
   expect(idsOf(it.next(0))).toEqual([2, 3]);
 });
 
@@ -255,14 +255,14 @@ test("the time without an outcome runs from the first batch under way and restar
   const it = session({ batchReportsMax: 1 });
   it.push(reportOf(1), 0);
   it.push(reportOf(2), 0);
-  expect(it.unackedSinceMs).toBeUndefined();
+  expect(it.main.unackedSinceMs).toBeUndefined();
   const first = it.next(10)!;
   const second = it.next(20)!;
-  expect(it.unackedSinceMs).toBe(10);
+  expect(it.main.unackedSinceMs).toBe(10);
   it.settle(first.sequence, stored, 30);
-  expect(it.unackedSinceMs).toBe(30);
+  expect(it.main.unackedSinceMs).toBe(30);
   it.settle(second.sequence, stored, 40);
-  expect(it.unackedSinceMs).toBeUndefined();
+  expect(it.main.unackedSinceMs).toBeUndefined();
 });
 
 type Step =
@@ -335,8 +335,8 @@ test("whatever happens, the ledger adds up, the window holds, and nothing is los
       for (const each of steps) {
         run(it, model, each);
         expectBalanced(it.ledger);
-        expect(it.batchesUnderWay).toBe(model.underWay.length);
-        expect(it.batchesUnderWay).toBeLessThanOrEqual(limits.windowBatches);
+        expect(it.main.underWay.size).toBe(model.underWay.length);
+        expect(it.main.underWay.size).toBeLessThanOrEqual(limits.windowBatches);
         expect(it.bufferedReports).toBeLessThanOrEqual(limits.bufferReportsMax);
         expect(it.bufferedBytes).toBeLessThanOrEqual(limits.bufferBytesMax);
         expect(it.ledger.reports.buffered).toBe(it.bufferedReports);
