@@ -3,6 +3,10 @@ import process from "node:process";
 
 const benchmarks: Readonly<Record<string, { readonly script: string; readonly about: string }>> = {
   backup: { script: "./backup/main.ts", about: "backups and a restore, against loading the same samples" },
+  capacity: {
+    script: "./capacity/main.ts",
+    about: "the largest fleet that 1 and 7 brokers hold in their memory",
+  },
   cluster: { script: "./cluster/main.ts", about: "the latency of reports while a broker joins" },
   commands: { script: "./commands/main.ts", about: "the time of each command, HTTP route and page" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },

@@ -95,6 +95,11 @@ export class Program implements AsyncDisposable {
     };
   }
 
+  /** Sends SIGKILL, unless the process has ended. */
+  kill(): void {
+    this.#child.kill("SIGKILL");
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#child.kill("SIGTERM");
     await this.#exited;

@@ -34,8 +34,12 @@ export function* historyRequests(
 }
 
 /** Generates requests as Prometheus sends them, with one sample of each series. */
-export function* liveRequests(targets: readonly Target[], { first, end }: Scrapes): Generator<WriteRequest> {
-  const queues = indexes(shards).map((shard) => new Queue(shard));
+export function* liveRequests(
+  targets: readonly Target[],
+  { first, end }: Scrapes,
+  shardCount: number = shards,
+): Generator<WriteRequest> {
+  const queues = indexes(shardCount).map((shard) => new Queue(shard));
   let flushedAtMs = 0;
   for (let at = first; at < end; at++) {
     for (const target of targets) {

@@ -26,6 +26,9 @@ export interface QueryCosts {
   readonly queryMean: Pick<Cost, "busiest" | "all" | "main">;
 }
 
+/** Any delete flushes every journal. */
+export const flushPath = "/api/v1/admin/tsdb/delete_series?match[]=no_such_metric";
+
 const loading = { requestsInFlight: 4, triesMax: 600, retryMs: 200 } as const;
 
 /**
@@ -46,11 +49,8 @@ export function loadHistory(
       counts.retries += await sendAll(deployment, requests);
       counts.samples += samples;
     }
-    // Any delete flushes every journal. Otherwise more brokers would serve more of the history from memory.
-    const reply = await deployment.send(
-      "/api/v1/admin/tsdb/delete_series?match[]=no_such_metric",
-      Buffer.of(),
-    );
+    // Without a flush, more brokers would serve more of the history from memory.
+    const reply = await deployment.send(flushPath, Buffer.of());
     if ("failure" in reply) deployment.failures.push(`flush: ${reply.failure}`);
     // Each broker packs at a fixed interval from its start, so all have begun after this wait.
     await deployment.wait(packEveryMs - ((performance.now() - startedMs) % packEveryMs) + startupMs);

@@ -1,16 +1,13 @@
 /** `npm run bench -- overload`: more data than fits, under a real memory limit. */
-import path from "node:path";
 import process from "node:process";
-import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { freePorts } from "../../harness/free-port.ts";
 import { TempDirectory } from "../../harness/temp-directory.ts";
 import { memoryBytes } from "../cpu-time.ts";
 import { whole } from "../figures.ts";
-import { Program } from "../install/program.ts";
+import { startBrokers } from "../install/brokers.ts";
 import { installedPackage } from "../installed.ts";
 import { integerOption } from "../options.ts";
-import { untilFormed } from "../ring.ts";
 import { markdownTable } from "../table.ts";
 import { ShapeRequests } from "./requests.ts";
 import { audit } from "./run.ts";
@@ -41,7 +38,6 @@ const counts: Readonly<Record<CaseName, number>> = {
   ended: 1_200_000,
 };
 const intervalMs = 15_000;
-const readyMsMax = 180_000;
 
 const { values } = parseArgs({
   options: {
@@ -54,12 +50,6 @@ const { values } = parseArgs({
     help: { type: "boolean", default: false },
   },
 });
-
-interface Broker {
-  readonly program: Program;
-  readonly http: string;
-  readonly grpc: string;
-}
 
 if (values.help || values.cgroups === undefined) console.log(help);
 else await main(values.cgroups.split(","));
@@ -87,30 +77,9 @@ async function overload(name: CaseName, installed: string, cgroups: readonly str
   const requests = new ShapeRequests(shape);
   await using temp = await TempDirectory.create();
   await using stack = new AsyncDisposableStack();
-  const peerPorts = await freePorts(cgroups.length);
-  const settings = (values.set ?? []).flatMap((setting) => ["--set", setting]);
-  const common = ["--grpc-port", "0", "--http-port", "0", ...settings];
-  const start = (isNew: boolean): Promise<Broker[]> =>
-    Promise.all(
-      cgroups.map(async (cgroup, i) => {
-        const joining = ["--bootstrap", "--join", peerPorts.map((port) => `127.0.0.1:${port}`).join()];
-        const cluster = [
-          "--node-id",
-          `broker-${i}`,
-          "--peer-port",
-          `${peerPorts[i]}`,
-          ...(isNew ? joining : []),
-        ];
-        const own = ["--data-dir", path.join(temp.path, `${i}`), ...common];
-        const args = cgroups.length === 1 ? own : [...own, ...cluster];
-        const program = stack.use(new Program(installed, "mon-broker", args, { cgroup }));
-        const urls = await program.listening();
-        await untilReady(urls.http);
-        return { program, ...urls };
-      }),
-    );
-  const brokers = await start(true);
-  if (brokers.length > 1) await untilFormed(brokers[0]!.grpc, brokers.length);
+  const args = (values.set ?? []).flatMap((setting) => ["--set", setting]);
+  const setup = { installed, folder: temp.path, peerPorts: await freePorts(cgroups.length), cgroups, args };
+  const brokers = await startBrokers(stack, setup, true);
   const destination = new Destination(
     shape,
     brokers.map(({ grpc, http }) => (name === "agents" ? grpcTo(grpc, shape) : remoteWriteTo(http))),
@@ -124,20 +93,11 @@ async function overload(name: CaseName, installed: string, cgroups: readonly str
   for (const { program } of brokers) process.kill(program.pid, "SIGKILL");
   for (const { program } of brokers) await program[Symbol.asyncDispose]();
   const killedMs = performance.now();
-  const [restarted] = await start(false);
+  const [restarted] = await startBrokers(stack, setup, false);
   const restartSeconds = (performance.now() - killedMs) / 1_000;
   for (const problem of await audit(shape, { url: restarted!.http, destination }, time))
     problems.push(`after the restart, ${problem}`);
   if (problems.length > 0) process.exitCode = 1;
   const figures = [count, destination.sent, destination.acknowledged, peakMiB, restartSeconds].map(whole);
   return [name, ...figures, problems.length === 0 ? "right" : `${problems.length} problems: ${problems[0]}`];
-}
-
-async function untilReady(url: string): Promise<void> {
-  for (const untilMs = performance.now() + readyMsMax; performance.now() < untilMs; await delay(200)) {
-    const response = await fetch(`${url}/readyz`);
-    await response.body?.cancel();
-    if (response.ok) return;
-  }
-  throw new Error(`${url} is not ready after ${readyMsMax} ms`);
 }

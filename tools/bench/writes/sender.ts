@@ -35,14 +35,17 @@ const retry = { tries: 40, delayMsMin: 30, delayMsMax: 5_000 } as const;
 export class Sender implements Disposable {
   readonly brokerPids: readonly number[];
   bodyBytes = 0;
-  readonly #clients: readonly Client[];
+  readonly #clients: Client[];
+  readonly #signal: AbortSignal | undefined;
   #turns = 0;
   #samples = 0;
   #lagMs = 0;
   #latenciesMs: number[] = [];
   #failures: string[] = [];
 
-  constructor(servers: readonly QueryServer[]) {
+  /** @param signal - ends the retries */
+  constructor(servers: readonly Pick<QueryServer, "pid" | "port">[], signal?: AbortSignal) {
+    this.#signal = signal;
     this.brokerPids = servers.map(({ pid }) => pid);
     this.#clients = servers.map((server) => new Client(urlOf(server)));
   }
@@ -64,8 +67,15 @@ export class Sender implements Disposable {
       if (tries === retry.tries || /^4(?!29)\d\d /.test(reply.failure))
         throw new Error(`a write has failed: ${reply.failure}`);
       this.#failures.push(reply.failure);
-      await delay(Math.min(retry.delayMsMin * 2 ** (tries - 1), retry.delayMsMax));
+      await delay(Math.min(retry.delayMsMin * 2 ** (tries - 1), retry.delayMsMax), undefined, {
+        signal: this.#signal,
+      });
     }
+  }
+
+  /** Sends nothing more to the last server, as a load balancer that has found it dead. */
+  dropLastServer(): void {
+    this.#clients.pop()?.[Symbol.dispose]();
   }
 
   /** Returns what has happened since the last call. */

@@ -245,7 +245,7 @@ export function diskBytesOf(folder: string): number {
     .reduce((bytes, blocks) => bytes + 512 * blocks, 0);
 }
 
-export function urlOf({ port }: QueryServer): string {
+export function urlOf({ port }: Pick<QueryServer, "port">): string {
   return `http://127.0.0.1:${port}`;
 }
 
