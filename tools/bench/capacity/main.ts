@@ -82,14 +82,17 @@ async function main(cgroups: readonly string[]): Promise<void> {
         const title = `${fleetName}, ${sender}, ${cluster.brokers}${cluster.killsBroker ? " with one dead" : ""}`;
         const results = new Map<number | undefined, TrialResult>();
         const holds = async (tried: number): Promise<boolean> => {
+          const progress = (text: string): void =>
+            console.error(`${new Date().toISOString().slice(11, 19)} ${title}, size ${tried}: ${text}`);
           const result = await runTrial({
+            progress,
             ...common,
             ...cluster,
             sender,
             fleet: fleets[fleetName].create(tried),
           });
           const outcome = result.problem ?? `holds, with ${whole(result.peakMiB!)} MiB`;
-          console.error(`${title}: size ${tried}, ${whole(result.series)} series: ${outcome}`);
+          progress(`${whole(result.series)} series: ${outcome}`);
           results.set(tried, result);
           return result.problem === undefined;
         };

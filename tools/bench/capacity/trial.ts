@@ -19,6 +19,7 @@ export interface Trial extends Pick<InstalledBrokers, "installed" | "cgroups" | 
   readonly groups: readonly RuleGroup[];
   readonly brokers: number;
   readonly killsBroker: boolean;
+  readonly progress: (text: string) => void;
 }
 
 export interface TrialResult {
@@ -51,14 +52,21 @@ export async function runTrial(trial: Trial): Promise<TrialResult> {
 
   const ended = new AbortController();
   const { signal } = ended;
-  const timer = setTimeout(() => ended.abort(new Error("the brokers do not keep up")), trialMsMax);
+  const timer = setTimeout(
+    () => ended.abort(new Error("the scrapes or rules have not ended in ten minutes")),
+    trialMsMax,
+  );
   const sender = stack.use(senders[trial.sender](fleet, brokers, signal));
   const client = stack.use(new Client(brokers[0]!.http));
   const first = Math.floor(Date.now() / intervalMs) - scrapes.past;
   let next = first;
   const sendUntil = async (isDone: () => boolean): Promise<void> => {
-    while (!isDone()) await sender.send(next++);
+    while (!isDone()) {
+      await sender.send(next++);
+      trial.progress(`scrape ${next - first} is stored`);
+    }
   };
+  trial.progress("the brokers are ready");
   try {
     await sendUntil(() => next === first + scrapes.beforeFlush);
     await ask(client, "the flush", flushPath, Buffer.of());
@@ -143,8 +151,12 @@ async function assertRules(client: Client, groups: readonly RuleGroup[], signal:
   const names = new Set(groups.map(({ name }) => name));
   for (const expected = groups.flatMap(({ rules }) => rules).length; ; ) {
     await delay(5_000, undefined, { signal });
-    const body = await ask(client, "the list of rules", "/api/v1/rules?exclude_alerts=true");
-    const shown: { name: string; rules: ShownRule[] }[] = JSON.parse(body!).data.groups;
+    const reply = await client.send("/api/v1/rules?exclude_alerts=true");
+    // The list is partial while a group moves to another broker.
+    if ("failure" in reply && reply.failure.startsWith("partial")) continue;
+    if ("failure" in reply) throw new Error(`the list of rules: ${reply.failure}`);
+    const shown: { name: string; rules: ShownRule[] }[] = JSON.parse(`${Buffer.concat(reply.chunks)}`).data
+      .groups;
     const evaluated = shown
       .flatMap(({ name, rules }) => (names.has(name) ? rules : []))
       .filter(({ lastEvaluation }) => Date.parse(lastEvaluation) >= sinceMs);
