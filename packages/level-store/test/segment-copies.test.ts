@@ -9,9 +9,9 @@ import {
   type Partition,
   seriesKey,
 } from "@mon/store";
+import { Search } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
-import { Search } from "../../support/store-engine/src/query/search.ts";
 import type { LevelStore } from "../src/index.ts";
 import { collect, readAll, removePieces, report } from "./contents.ts";
 import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";

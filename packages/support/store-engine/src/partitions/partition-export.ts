@@ -161,7 +161,7 @@ function viewOf({ head, segments }: ExportDeps, partition: Partition): Partition
 const noFragments = new FragmentList(nowhere);
 
 /** The export yields to the event loop after this many bytes of fragments, which take milliseconds to build. */
-export const turnBytes = 128 * 1024;
+export const turnBytes: number = 128 * 1024;
 
 /** Merges both sequences by time, with pauses. At equal timestamps, the fragments in `made` come first. */
 async function* inOrder(
