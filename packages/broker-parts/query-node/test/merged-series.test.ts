@@ -2,13 +2,7 @@ import { Labels, queryInstant, queryRange, type SeriesSamples } from "@mon/promq
 import { hostLabels } from "@mon/promql/internal";
 import { type QueryView, StoreSource } from "@mon/query";
 import { fragmentFromSamples, type HostRuns, Kind, MemoryStore } from "@mon/store";
-import {
-  hourlyRuleHostId,
-  joinPlainTargets,
-  noInstance,
-  ruleHostId,
-  ruleHostPrefix,
-} from "@mon/store/internal";
+import { hourlyRuleHostId, joinPlainTargets, noInstance, ruleHostPrefix } from "@mon/store/internal";
 import fc from "fast-check";
 import { assert, beforeAll, describe, expect, it, vi } from "vitest";
 import { HostSeriesSource } from "../src/series/host-series-source.ts";
@@ -113,8 +107,6 @@ describe("series with equal labels", () => {
 
   interface Stored {
     readonly hostId: string;
-    /** Default `m`. */
-    readonly name?: string;
     /** Empty for a series without the label. */
     readonly instance: string;
     readonly atMs: number;
@@ -125,8 +117,8 @@ describe("series with equal labels", () => {
     const own = new MemoryStore();
     await own.open();
     await own.write(
-      samples.map(({ hostId, name = "m", instance, atMs, value }) =>
-        fragmentFromSamples(hostId, atMs, [{ name, labels: labelsOf(instance), value }]),
+      samples.map(({ hostId, instance, atMs, value }) =>
+        fragmentFromSamples(hostId, atMs, [{ name: "m", labels: labelsOf(instance), value }]),
       ),
     );
     return new StoreSource(own).view();
@@ -192,7 +184,7 @@ describe("series with equal labels", () => {
     const all: SeriesSamples[] = [];
     for await (const batch of batches)
       for (const one of batch)
-        if (one.labels.get("__name__") !== "filler") all.push({ ...one, values: one.values.slice() });
+        if (one.labels.get("__name__") === "m") all.push({ ...one, values: one.values.slice() });
     return all;
   }
 
@@ -215,40 +207,9 @@ describe("series with equal labels", () => {
     expect(series.mock.calls.map(([{ hostIds }]) => hostIds)).toEqual([["a", "b"]]);
   });
 
-  it.for([
-    { isNamed: true, isJoined: true },
-    { isNamed: true, isJoined: false },
-    { isNamed: false, isJoined: true },
-  ])(
-    "are sought only where both the instance and the metric are shared: %o",
-    async ({ isNamed, isJoined }) => {
-      const watched = ["a", "b", "c"].flatMap((hostId) => [
-        { hostId, name: "battery", instance: hostId, atMs: 1, value: 1 },
-        { hostId: `${hostId}-agent`, name: "load", instance: "", atMs: 1, value: 1 },
-        { hostId: ruleHostId("rules", ""), name: "mon_host_up", instance: hostId, atMs: 1, value: 1 },
-      ]);
-      const twice = ["b", ""].map((instance, i) => ({ hostId: "b", instance, atMs: 1 + i, value: i }));
-      const listedNames = async (samples: readonly Stored[], count: number) => {
-        const sized = large(await viewOf(samples));
-        const named = isNamed ? lending(sized) : sized;
-        const view = { ...joining(named), ...(!isJoined && { select: named.select }) };
-        const series = vi.fn(view.series);
-        expect(await withoutFiller(sourceOf({ ...view, series }).select(everything))).toHaveLength(count);
-        const names: string[] = [];
-        for (const [selector] of series.mock.calls)
-          for await (const host of view.series(selector)) names.push(...host.series.map(({ name }) => name));
-        return names;
-      };
-      expect(await listedNames(watched, 9)).toEqual([]);
-      expect(await listedNames([...watched, ...twice], 10)).toContain("m");
-      expect(await listedNames([...watched, ...twice], 10)).not.toContain("battery");
-    },
-  );
-
   it("come once, with the greatest value of each timestamp, however they are read", async () => {
     const sample = fc.record({
-      hostId: fc.constantFrom("a", "b", "c", ruleHostId("rules", "")),
-      name: fc.constantFrom("m", "m", "n.o", "p"),
+      hostId: fc.constantFrom("a", "b", "c"),
       instance: fc.constantFrom("", "a", "b", "pod:80", noInstance),
       atMs: fc.integer({ min: 1, max: 6 }),
       value: fc.integer({ min: -3, max: 3 }),
@@ -269,10 +230,10 @@ describe("series with equal labels", () => {
         const { isLarge, isLent, isJoined, hasOneForm, lastOnly, isMatched, untilMs } = how;
         const samples = drawn.filter(({ instance }) => !hasOneForm || instance !== "");
         const expected = new Map<string, Map<number, number>>();
-        for (const { hostId, name, instance, atMs, value } of samples.toSorted(
+        for (const { hostId, instance, atMs, value } of samples.toSorted(
           (a, b) => a.atMs - b.atMs || a.value - b.value,
         )) {
-          const { key } = hostLabels(hostId, { name, labels: labelsOf(instance) });
+          const { key } = hostLabels(hostId, { name: "m", labels: labelsOf(instance) });
           if (atMs <= untilMs) expected.set(key, (expected.get(key) ?? new Map()).set(atMs, value));
         }
         const view = await viewOf(samples);

@@ -48,8 +48,8 @@ import { SharedInstances } from "./shared-instances.ts";
 import {
   findSharedInstances,
   findSplitSeries,
-  findSplitSeriesByTargets,
   hasInstanceLabels,
+  sharedInstancesOfTargets,
 } from "./split-series.ts";
 
 /** Maximum number of series per batch. The query yields to the event loop between batches. */
@@ -251,22 +251,19 @@ export class HostSeriesSource implements SeriesSource {
 
   /** @param soFar - has at least the series that were already read */
   async #splitSeries(request: SelectRequest, soFar: SharedInstances): Promise<SplitSeries> {
-    const { namedTargets } = soFar;
     const known = soFar.isComplete ? soFar : undefined;
     const selectors = alternativesOf(request).map((matchers) => this.#selectorOf(matchers, request));
     const view = this.#view;
     using held = new HeldMemory(request.memory);
-    const breathe = (): Promise<void> => this.#breathe(request.signal);
-    if ("targets" in view && (known === undefined || namedTargets !== undefined)) {
-      const isForLatest = this.#usesLastValues(request);
-      const ofTargets = selectors.map((selector) => ({ ...selector, isForLatest }));
-      const split = await findSplitSeriesByTargets(view, ofTargets, namedTargets, breathe, held.hold);
-      if (split !== undefined) return split;
-    }
+    const isForLatest = this.#usesLastValues(request);
+    const ofTargets = selectors.map((selector) => ({ ...selector, isForLatest }));
+    const found =
+      known ?? ("targets" in view ? await sharedInstancesOfTargets(view, ofTargets, held.hold) : undefined);
     // Series that all take their `instance` from their host's id differ from each other.
-    if (known === undefined && !soFar.hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
+    if (found === undefined && !soFar.hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
       return { instances: new Set() };
-    const shared = known ?? (await findSharedInstances(this.#view, selectors, breathe, held.hold));
+    const breathe = (): Promise<void> => this.#breathe(request.signal);
+    const shared = found ?? (await findSharedInstances(this.#view, selectors, breathe, held.hold));
     return await findSplitSeries(this.#view, selectors, shared, breathe, held.hold);
   }
 
@@ -316,7 +313,9 @@ export class HostSeriesSource implements SeriesSource {
       let samples = 0;
       for await (const host of this.#view.select(selector)) {
         const needsTargets = alternatives.length === 1 && !shared.isStopped && !shared.isComplete;
-        if (needsTargets) addTargetsOf(host, shared);
+        const listed = needsTargets ? (host.sharedTargets ?? host.targets) : undefined;
+        const targets = listed && withoutJoinedTargets(listed);
+        if (targets !== undefined) shared.addTargets(targets).complete();
         const { hostId, runs, release } = host;
         const hasParts = runs.some(isPartRun);
         // Where no series needs merging, small hosts are gathered here, before any further generator.
@@ -499,16 +498,6 @@ function alternativesOf({ matchers, floatsOnly }: SelectRequest): (readonly Matc
         isNegated || literals === undefined || [...literals].some((id) => !id.includes(":")),
     ),
   );
-}
-
-/** Adds the targets of the whole selection, if a result names them. */
-function addTargetsOf(host: HostRuns, shared: SharedInstances): void {
-  const { sharedTargets } = host;
-  const listed = sharedTargets ?? host.targets;
-  if (listed === undefined) return;
-  if (sharedTargets === undefined) shared.namedTargets = listed;
-  const targets = withoutJoinedTargets(listed);
-  if (targets !== undefined) shared.addTargets(targets).complete();
 }
 
 function isPartRun({ series }: SeriesRun): boolean {

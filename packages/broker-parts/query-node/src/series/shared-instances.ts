@@ -20,8 +20,6 @@ export class SharedInstances {
   isComplete = false;
   /** Whether further series are ignored, although some may be missing. */
   isStopped = false;
-  /** All targets of the selection, if a read has named them without comparing their metrics. */
-  namedTargets: readonly SeriesTarget[] | undefined;
   /** The first place of each value. */
   readonly #places = new Map<string, string>();
   /** Replaces the map while all series have their host's id in one form, as those of a fleet do. No value is shared then. */

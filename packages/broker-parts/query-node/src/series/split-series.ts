@@ -1,49 +1,30 @@
 import { hostLabels } from "@mon/promql/internal";
 import type { HostSeries, SeriesSelector } from "@mon/store";
-import type { Inventory, QueryShortcuts, SeriesLister, SeriesTarget } from "@mon/store/internal";
+import type { QueryShortcuts, SeriesLister, SeriesTarget } from "@mon/store/internal";
 import { wholeSeriesOf, withoutJoinedTargets } from "@mon/store/internal";
 import type { Position, SplitSeries } from "./series-merger.ts";
 import { entryBytes, SharedInstances } from "./shared-instances.ts";
-import { narrowedToSplitMetrics } from "./split-metrics.ts";
 
 /** The number of series examined before yielding to the event loop. */
 const seriesPerTurn = 10_000;
 
-/**
- * Finds the split series of a store that can list targets. It lists series only where both the instance and the metric may be shared.
- *
- * @param named - the targets of the selection, if the store has already named them
- * @returns undefined if the store cannot list targets
- */
-export async function findSplitSeriesByTargets(
-  view: SeriesLister & QueryShortcuts & Pick<Inventory, "metrics">,
-  all: readonly SeriesSelector[],
-  named: readonly SeriesTarget[] | undefined,
-  breathe: () => Promise<void>,
-  hold?: (bytes: number) => void,
-): Promise<SplitSeries | undefined> {
-  const ofAll = named ?? (await targetsOf(view, all, true));
-  if (ofAll === undefined) return undefined;
-  const narrowed = await narrowedToSplitMetrics(view, all, ofAll);
-  const selectors = narrowed ?? all;
-  const reused = narrowed === undefined ? withoutJoinedTargets(ofAll) : undefined;
-  const targets = reused ?? (await targetsOf(view, selectors, false));
-  if (targets === undefined) return undefined;
-  return await findSplitSeries(view, selectors, new SharedInstances(hold).addTargets(targets), breathe, hold);
-}
-
-async function targetsOf(
-  view: QueryShortcuts,
+/** Like {@link findSharedInstances}, without listing series. It may find further values. @returns undefined if the store cannot */
+export async function sharedInstancesOfTargets(
+  view: SeriesLister & QueryShortcuts,
   selectors: readonly SeriesSelector[],
-  joinsPlainTargets: boolean,
-): Promise<SeriesTarget[] | undefined> {
-  const lists: (readonly SeriesTarget[])[] = [];
-  for (const selector of selectors) {
-    const targets = await view.targets({ ...selector, isApproximate: true, joinsPlainTargets });
-    if (targets === undefined) return undefined;
-    lists.push(targets);
+  hold?: (bytes: number) => void,
+): Promise<SharedInstances | undefined> {
+  for (const joinsPlainTargets of [true, false]) {
+    const lists: (readonly SeriesTarget[])[] = [];
+    for (const selector of selectors) {
+      const targets = await view.targets({ ...selector, isApproximate: true, joinsPlainTargets });
+      if (targets === undefined) return undefined;
+      lists.push(targets);
+    }
+    const targets = withoutJoinedTargets(lists.flat());
+    if (targets !== undefined) return new SharedInstances(hold).addTargets(targets);
   }
-  return lists.flat();
+  return undefined;
 }
 
 /** Finds the shared instances among the selected series, from the index alone. */
