@@ -1,5 +1,4 @@
 import { type Clock, monotonicNow, type Timer } from "@mon/base/internal";
-import type { Fragment, WriteFate } from "@mon/store";
 import { assertIntegers } from "./integer-bounds.ts";
 import { type PendingWrite, WriteQueue } from "./write-queue.ts";
 
@@ -32,18 +31,31 @@ export const defaultBatcherOptions: BatcherOptions = Object.freeze({
 /** The longest delay of a timer in Node.js. */
 const timerMsMax = 2 ** 31 - 1;
 
-/** Writes the fragments of one flush, and returns a result for each. */
-export type Write = (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
+/** Where the flushes of a {@link Batcher} go. */
+export interface Destination<Item, Result> {
+  /** Writes the items of one flush, and returns a result for each. */
+  readonly write: (items: readonly Item[]) => Promise<readonly Result[]>;
+  /** Returns the result of items whose flush has failed or timed out. */
+  readonly failed: (reason: string) => Result;
+  /** Whether flushes are messages to other brokers, whose cost hardly depends on their size. */
+  readonly isRemote?: boolean;
+}
 
 /**
- * Gathers fragments into flushes. While the store is idle, fragments are written at once; those that arrive during a flush form
+ * How long a message waits for the response to the previous one, unless it is full, in milliseconds. Responses take longer when a broker
+ * is busy, so it then gets fewer and larger messages.
+ */
+const gatherMsMax = 50;
+
+/**
+ * Gathers items into flushes. While the destination is idle, items are written at once; those that arrive during a flush form
  * the next one. The queue has no limit of its own, so the caller must limit what it adds; see {@link ByteBudget}.
  */
-export class Batcher {
-  readonly #write: Write;
+export class Batcher<Item, Result> {
+  readonly #destination: Destination<Item, Result>;
   readonly #clock: Clock;
   #options: BatcherOptions;
-  readonly #queue = new WriteQueue();
+  readonly #queue = new WriteQueue<PendingWrite<Item, Result>>();
   /** Refuses fragments that have been queued too long. It is set while the queue is not empty. */
   #waitTimer: Timer | undefined;
   #inFlight = 0;
@@ -52,9 +64,9 @@ export class Batcher {
   #drained: (() => void)[] = [];
 
   /** @throws {RangeError} if an option is out of range */
-  constructor(write: Write, clock: Clock, options: BatcherOptions) {
+  constructor(destination: Destination<Item, Result>, clock: Clock, options: BatcherOptions) {
     assertOptions(options);
-    this.#write = write;
+    this.#destination = destination;
     this.#clock = clock;
     this.#options = options;
   }
@@ -89,9 +101,11 @@ export class Batcher {
   }
 
   /** Adds fragments; they share a flush if they fit into one. */
-  add(writes: readonly PendingWrite[]): void {
+  add(writes: readonly PendingWrite<Item, Result>[]): void {
     this.#queue.add(writes, monotonicNow(this.#clock));
-    this.#pump();
+    // The parts of a forwarded message are added one after another, and their copies then share a message too.
+    if (this.#destination.isRemote) queueMicrotask(() => this.#pump());
+    else this.#pump();
   }
 
   /** Flushes the queue without lingering, and resolves when no flush is in flight. */
@@ -115,11 +129,11 @@ export class Batcher {
     for (const resolve of this.#drained.splice(0)) resolve();
   }
 
-  /**
-   * Whether to flush now: the next flush is full, `lingerMs` has passed, or lingering is off. Otherwise starts the linger timer.
-   */
+  /** Whether to flush now: the next flush is full, or has lingered long enough. Otherwise starts the linger timer. */
   #isFlushDue(): boolean {
-    const { lingerMs, batchReportsMax, batchBytesMax } = this.#options;
+    const { batchReportsMax, batchBytesMax } = this.#options;
+    const gatherMs = this.#destination.isRemote && this.#inFlight > 0 ? gatherMsMax : 0;
+    const lingerMs = Math.max(this.#options.lingerMs, gatherMs);
     const isFull = this.queued >= batchReportsMax || this.#queue.bytes >= batchBytesMax;
     if (lingerMs === 0 || isFull || this.#hasLingered) return true;
     this.#lingerTimer ??= this.#clock.setTimeout(() => {
@@ -130,17 +144,21 @@ export class Batcher {
     return false;
   }
 
-  #take(reportsMax: number, bytesMax: number): PendingWrite[] {
+  #take(reportsMax: number, bytesMax: number): PendingWrite<Item, Result>[] {
     const taken = this.#queue.take(reportsMax, bytesMax);
     // The next flush lingers again, unless the batcher is draining.
-    if (this.queued === 0) this.#hasLingered = this.#drained.length > 0;
+    if (this.queued === 0) {
+      this.#hasLingered = this.#drained.length > 0;
+      this.#lingerTimer?.cancel();
+      this.#lingerTimer = undefined;
+    }
     return taken;
   }
 
   /** Refuses the fragments that have been queued too long, and sets the timer for the oldest remaining one. */
   #refuseExpired(): void {
     this.#waitTimer = undefined;
-    const fate = retry(`the store was busy with earlier writes for ${this.#waitMsMax} ms`);
+    const fate = this.#destination.failed(`the store was busy with earlier writes for ${this.#waitMsMax} ms`);
     let waitedMs = this.#waitedMs();
     while (waitedMs !== undefined && waitedMs >= this.#waitMsMax) {
       for (const write of this.#take(1, 0)) write.landed(fate);
@@ -156,7 +174,7 @@ export class Batcher {
     return firstSinceMs === undefined ? undefined : Math.abs(monotonicNow(this.#clock) - firstSinceMs);
   }
 
-  async #flush(writes: readonly PendingWrite[]): Promise<void> {
+  async #flush(writes: readonly PendingWrite<Item, Result>[]): Promise<void> {
     this.#inFlight++;
     const written = this.#written(writes);
     const fates = await this.#withTimeout(writes, written);
@@ -167,16 +185,16 @@ export class Batcher {
     this.#pump();
   }
 
-  /** Returns the store's results, or `retry` for every fragment if the store does not respond within `flushTimeoutMs`. */
+  /** Returns the store's results, or a failure for every item if the store does not respond within `flushTimeoutMs`. */
   async #withTimeout(
-    writes: readonly PendingWrite[],
-    written: Promise<readonly WriteFate[]>,
-  ): Promise<readonly WriteFate[]> {
+    writes: readonly PendingWrite<Item, Result>[],
+    written: Promise<readonly Result[]>,
+  ): Promise<readonly Result[]> {
     const { flushTimeoutMs } = this.#options;
     let timer: Timer | undefined;
-    const late = new Promise<readonly WriteFate[]>((resolve) => {
+    const late = new Promise<readonly Result[]>((resolve) => {
       timer = this.#clock.setTimeout(
-        () => resolve(retries(writes, `the store did not answer within ${flushTimeoutMs} ms`)),
+        () => resolve(this.#failures(writes, `the store did not answer within ${flushTimeoutMs} ms`)),
         flushTimeoutMs,
       );
     });
@@ -185,15 +203,20 @@ export class Batcher {
     return fates;
   }
 
-  /** Writes a flush. Never rejects: an error becomes a `retry` result for every fragment. */
-  async #written(writes: readonly PendingWrite[]): Promise<readonly WriteFate[]> {
+  /** Writes a flush. Never rejects: an error becomes a failure for every item. */
+  async #written(writes: readonly PendingWrite<Item, Result>[]): Promise<readonly Result[]> {
     try {
-      const fates = await this.#write(writes.map(({ fragment }) => fragment));
+      const fates = await this.#destination.write(writes.map(({ item }) => item));
       if (fates.length === writes.length) return fates;
-      return retries(writes, `the store answered for ${fates.length} of ${writes.length} fragments`);
+      return this.#failures(writes, `the store answered for ${fates.length} of ${writes.length} fragments`);
     } catch (error) {
-      return retries(writes, error instanceof Error ? error.message : String(error));
+      return this.#failures(writes, error instanceof Error ? error.message : String(error));
     }
+  }
+
+  #failures(writes: readonly unknown[], reason: string): readonly Result[] {
+    const result = this.#destination.failed(reason);
+    return writes.map(() => result);
   }
 }
 
@@ -205,13 +228,4 @@ function assertOptions(options: BatcherOptions): void {
     lingerMs: [0, timerMsMax],
     flushTimeoutMs: [1, timerMsMax],
   });
-}
-
-function retries(writes: readonly PendingWrite[], reason: string): readonly WriteFate[] {
-  const fate = retry(reason);
-  return writes.map(() => fate);
-}
-
-function retry(reason: string): WriteFate {
-  return { status: "retry", reason, retryDelayMs: 1_000 };
 }

@@ -1,11 +1,13 @@
 import type { Fragment, WriteFate } from "@mon/store";
+import { payloadBytesOf } from "@mon/store/internal";
 import type { Deduplicator } from "./deduplicator.ts";
 import type { WriteListener } from "./submission.ts";
 import type { PendingWrite } from "./write-queue.ts";
 
 /** A fragment to be written, and the listener that waits for its write result. */
-export class FragmentWrite implements PendingWrite {
-  readonly fragment: Fragment;
+export class FragmentWrite implements PendingWrite<Fragment, WriteFate> {
+  readonly item: Fragment;
+  readonly bytes: number;
   readonly #listener: WriteListener;
   readonly #index: number;
   readonly #deduplicator: Deduplicator;
@@ -19,7 +21,8 @@ export class FragmentWrite implements PendingWrite {
     deduplicator: Deduplicator,
     handle: number,
   ) {
-    this.fragment = fragment;
+    this.item = fragment;
+    this.bytes = payloadBytesOf(fragment);
     this.#listener = listener;
     this.#index = index;
     this.#deduplicator = deduplicator;

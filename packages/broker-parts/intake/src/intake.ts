@@ -118,6 +118,8 @@ interface BatchOptions extends SubmitOptions {
   readonly conflictCheck?: Fragment["conflictCheck"];
 }
 
+type FragmentBatcher = Batcher<Fragment, WriteFate>;
+
 const noOptions = {};
 
 /** Newer rows are always reports, because they are deduplicated and are signs of life of their host. */
@@ -141,15 +143,15 @@ export class Intake {
   readonly counters: IntakeCounters = createCounters();
   readonly #deps: IntakeDeps;
   /** Writes to the store. */
-  #batcher: Batcher;
+  #batcher: FragmentBatcher;
   /** The store, if it has dictionaries. */
   #dictionaryStore: DictionaryStore | undefined;
   /** Batchers of stores that {@link writeTo} has replaced. They are kept until their writes have finished. */
-  readonly #replaced = new Set<Batcher>();
+  readonly #replaced = new Set<FragmentBatcher>();
   #batcherOptions: BatcherOptions;
-  readonly #lanes = new Map<string, Batcher>();
+  readonly #lanes = new Map<string, FragmentBatcher>();
   readonly #deduplicator: Deduplicator;
-  readonly #queueLane: Batcher | undefined;
+  readonly #queueLane: FragmentBatcher | undefined;
   /** Queued reports have their own deduplicator: the result "queued" must not be given to a sender that asked for storage (R9). */
   readonly #queuedRepeats: Deduplicator;
   /** The series that were recently rejected for a series limit. */
@@ -196,7 +198,7 @@ export class Intake {
       monotonicNow(clock),
     );
     const writeToQueue = queue && guardedWrite(deps, (fragments) => queue.write(fragments));
-    this.#queueLane = writeToQueue && new Batcher(writeToQueue, clock, this.#batcherOptions);
+    this.#queueLane = writeToQueue && this.#newBatcher(writeToQueue);
   }
 
   /** Number of fragments that wait for a flush. */
@@ -316,11 +318,11 @@ export class Intake {
     await Promise.all(this.#batchers.map((batcher) => batcher.drain()));
   }
 
-  get #batchers(): readonly Batcher[] {
+  get #batchers(): readonly FragmentBatcher[] {
     return [this.#batcher, ...this.#replaced, ...this.#lanes.values(), this.#queueLane ?? []].flat();
   }
 
-  #batcherFor(store: IntakeDeps["store"]): Batcher {
+  #batcherFor(store: IntakeDeps["store"]): FragmentBatcher {
     const { stored } = this.#deps;
     this.#dictionaryStore = hasDictionaries(store) ? store : undefined;
     const writeToStore = guardedWrite(this.#deps, (fragments) => writeFragments(store, fragments));
@@ -330,7 +332,12 @@ export class Intake {
       if (stored !== undefined && fates.length === fragments.length) stored(storedOf(fragments, fates));
       return fates;
     };
-    return new Batcher(write, this.#deps.clock, this.#batcherOptions);
+    return this.#newBatcher(write);
+  }
+
+  #newBatcher(write: IntakeQueue["write"], isRemote = false): FragmentBatcher {
+    const failed = (reason: string): WriteFate => ({ status: "retry", reason, retryDelayMs: 1_000 });
+    return new Batcher({ write, failed, isRemote }, this.#deps.clock, this.#batcherOptions);
   }
 
   #submit(protocol: Protocol, reports: readonly AnyReport[], options: BatchOptions): Promise<Outcome> {
@@ -462,7 +469,7 @@ export class Intake {
     }
     const byLane = new Map<string, FragmentWrite[]>();
     for (const write of writes) {
-      const lane = routes.laneOf(write.fragment);
+      const lane = routes.laneOf(write.item);
       const others = byLane.get(lane);
       if (others === undefined) byLane.set(lane, [write]);
       else others.push(write);
@@ -474,7 +481,7 @@ export class Intake {
    * Sends fragments to the queue, except duplicates of queued or stored fragments. Storage is the stronger guarantee, so it
    * suffices.
    */
-  #enqueue(fragments: readonly Fragment[], submission: Submission, lane: Batcher): void {
+  #enqueue(fragments: readonly Fragment[], submission: Submission, lane: FragmentBatcher): void {
     const writes: FragmentWrite[] = [];
     for (let index = 0; index < fragments.length; index++) {
       const fragment = fragments[index]!;
@@ -490,12 +497,12 @@ export class Intake {
     if (writes.length > 0) lane.add(writes);
   }
 
-  #lane(name: string, routes: IntakeRoutes): Batcher {
+  #lane(name: string, routes: IntakeRoutes): FragmentBatcher {
     if (name === "") return this.#batcher;
     let lane = this.#lanes.get(name);
     if (lane === undefined) {
       const write = guardedWrite(this.#deps, (fragments) => routes.write(name, fragments));
-      lane = new Batcher(write, this.#deps.clock, this.#batcherOptions);
+      lane = this.#newBatcher(write, true);
       this.#lanes.set(name, lane);
     }
     return lane;

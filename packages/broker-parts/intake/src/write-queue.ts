@@ -1,16 +1,15 @@
-import type { Fragment, WriteFate } from "@mon/store";
-import { payloadBytesOf } from "@mon/store/internal";
-
-/** A fragment that waits for a flush. */
-export interface PendingWrite {
-  readonly fragment: Fragment;
-  /** Called once, with the fragment's write result. */
-  landed(fate: WriteFate): void;
+/** An item that waits for a flush. */
+export interface PendingWrite<Item, Result> {
+  readonly item: Item;
+  /** Its approximate size. */
+  readonly bytes: number;
+  /** Called once, with the item's result. */
+  landed(result: Result): void;
 }
 
 /** Writes that were added together. */
-interface Group {
-  readonly writes: readonly PendingWrite[];
+interface Group<Write> {
+  readonly writes: readonly Write[];
   readonly sinceMs: number;
   /** Number of writes that have been dequeued. */
   taken: number;
@@ -20,8 +19,8 @@ interface Group {
  * A FIFO queue of writes that wait for a flush. The writes stay in the arrays that they were added in. A single long array would
  * leave an old copy behind each time it grows, and those copies would keep their writes from being garbage-collected.
  */
-export class WriteQueue {
-  #groups: Group[] = [];
+export class WriteQueue<Write extends { readonly bytes: number }> {
+  #groups: Group<Write>[] = [];
   #length = 0;
   #bytes = 0;
 
@@ -29,7 +28,7 @@ export class WriteQueue {
     return this.#length;
   }
 
-  /** Size of all fragments that wait. */
+  /** Size of all items that wait. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -39,24 +38,23 @@ export class WriteQueue {
     return this.#groups[0]?.sinceMs;
   }
 
-  add(writes: readonly PendingWrite[], nowMs: number): void {
+  add(writes: readonly Write[], nowMs: number): void {
     if (writes.length === 0) return;
     this.#groups.push({ writes, sinceMs: nowMs, taken: 0 });
     this.#length += writes.length;
-    for (const { fragment } of writes) this.#bytes += payloadBytesOf(fragment);
+    for (const { bytes } of writes) this.#bytes += bytes;
   }
 
   /** Dequeues as many writes as both limits allow, but at least one unless the queue is empty. */
-  take(writesMax: number, bytesMax: number): PendingWrite[] {
-    const taken: PendingWrite[] = [];
+  take(writesMax: number, bytesMax: number): Write[] {
+    const taken: Write[] = [];
     let bytes = 0;
     let emptied = 0;
     while (emptied < this.#groups.length && taken.length < writesMax) {
       const group = this.#groups[emptied]!;
       const write = group.writes[group.taken]!;
-      const size = payloadBytesOf(write.fragment);
-      if (taken.length > 0 && bytes + size > bytesMax) break;
-      bytes += size;
+      if (taken.length > 0 && bytes + write.bytes > bytesMax) break;
+      bytes += write.bytes;
       taken.push(write);
       if (++group.taken === group.writes.length) emptied++;
     }

@@ -13,6 +13,7 @@ import { encodeReport } from "./support/reports.ts";
 
 const seed = Number(process.env.SEED ?? 20261123);
 const retry: WriteFate = { status: "retry", reason: "the disk is full", retryDelayMs: 250 };
+const failed = (): WriteFate => retry;
 
 function setUp(options = {}) {
   const store = new GatedStore();
@@ -506,10 +507,14 @@ describe("natural batching, in virtual time", () => {
         async (steps) => {
           const store = new GatedStore();
           const limits = { batchReportsMax: 5, batchBytesMax: 120, flushesInFlightMax: 2 };
-          const batcher = new Batcher((fragments) => store.write(fragments), new VirtualClock(), {
-            ...defaultBatcherOptions,
-            ...limits,
-          });
+          const batcher = new Batcher(
+            { write: (fragments: readonly Fragment[]) => store.write(fragments), failed },
+            new VirtualClock(),
+            {
+              ...defaultBatcherOptions,
+              ...limits,
+            },
+          );
           const open = new Set<object>();
           const landed: object[] = [];
           let added = 0;
@@ -533,7 +538,8 @@ describe("natural batching, in virtual time", () => {
                   open.add(token);
                   const fragment = { ...fragmentFromSamples("h", 1, []), bytes: new Uint8Array(size) };
                   return {
-                    fragment,
+                    item: fragment,
+                    bytes: size,
                     landed: () => {
                       expect(open.delete(token)).toBe(true);
                       landed.push(token);
@@ -567,14 +573,38 @@ describe("natural batching, in virtual time", () => {
     );
   });
 
+  it("sends to an idle broker at once, and gathers for a busy one until it responds, but for at most 50 ms", async () => {
+    const clock = new VirtualClock();
+    const messages: { items: readonly number[]; respond(): void }[] = [];
+    const write = (items: readonly number[]) =>
+      new Promise<readonly number[]>((resolve) => messages.push({ items, respond: () => resolve(items) }));
+    const batcher = new Batcher({ write, failed: () => -1, isRemote: true }, clock, defaultBatcherOptions);
+    const sentAfter = async (ms: number, ...items: number[]) => {
+      for (const item of items) batcher.add([{ item, bytes: 1, landed() {} }]);
+      await settle();
+      await clock.advance(ms);
+      return messages.map(({ items }) => items.join());
+    };
+    expect(await sentAfter(0, 1, 2)).toEqual(["1,2"]);
+    expect(await sentAfter(30, 3, 4)).toEqual(["1,2"]);
+    messages[0]!.respond();
+    expect(await sentAfter(0)).toEqual(["1,2", "3,4"]);
+    expect(await sentAfter(49, 5)).toEqual(["1,2", "3,4"]);
+    expect(await sentAfter(1, 6)).toEqual(["1,2", "3,4", "5,6"]);
+  });
+
   it("waits for more reports for lingerMs, and no longer", async () => {
     const clock = new VirtualClock();
     const store = new GatedStore();
-    const batcher = new Batcher((fragments) => store.write(fragments), clock, {
-      ...defaultBatcherOptions,
-      lingerMs: 20,
-    });
-    const pendingWrite = () => ({ fragment: fragmentFromSamples("h", 1, []), landed() {} });
+    const batcher = new Batcher(
+      { write: (fragments: readonly Fragment[]) => store.write(fragments), failed },
+      clock,
+      {
+        ...defaultBatcherOptions,
+        lingerMs: 20,
+      },
+    );
+    const pendingWrite = () => ({ item: fragmentFromSamples("h", 1, []), bytes: 0, landed() {} });
     batcher.add([pendingWrite()]);
     await clock.advance(19);
     batcher.add([pendingWrite()]);
@@ -667,6 +697,7 @@ describe("an intake with routes", () => {
     const { store, others, intake, report, lanes } = routed();
     const outcome = intake.native.submit([report("h"), report("b-1"), report("c-1"), report("b-2")]);
     expect(store.writes[0]!.fragments.map(({ hostId }) => hostId)).toEqual(["h"]);
+    await settle();
     expect(lanes).toEqual(["b", "c"]);
     expect(others.writes.map(({ fragments }) => fragments.map(({ hostId }) => hostId))).toEqual([
       ["b-1", "b-2"],
@@ -684,9 +715,13 @@ describe("an intake with routes", () => {
 
   it("does not let a lane that is slow hold up the store, or another lane", async () => {
     const { store, others, intake, report } = routed();
-    for (let i = 0; i < 10; i++) void intake.native.submit([report(`b-${i}`)]);
-    expect([others.writes.length, intake.queued]).toEqual([defaultBatcherOptions.flushesInFlightMax, 8]);
+    for (let i = 0; i < 10; i++) {
+      void intake.native.submit([report(`b-${i}`)]);
+      await settle();
+    }
+    expect([others.writes.length, intake.queued]).toEqual([1, 9]);
     const mine = intake.native.submit([report("h"), report("c-1")]);
+    await settle();
     store.writes[0]!.finish();
     others.writes.at(-1)!.finish();
     expect(await mine).toMatchObject({ reportsStored: 2 });

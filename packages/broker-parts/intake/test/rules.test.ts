@@ -125,6 +125,8 @@ describe("rules", () => {
 
   it("of a batcher are checked also without an intake", () => {
     const options = { ...defaultBatcherOptions, batchReportsMax: 0 };
-    expect(() => new Batcher(async () => [], new VirtualClock(), options)).toThrow(RangeError);
+    expect(() => new Batcher({ write: async () => [], failed: String }, new VirtualClock(), options)).toThrow(
+      RangeError,
+    );
   });
 });
