@@ -169,6 +169,7 @@ export class Broker {
     return this.#deps.cluster!.start({
       agentPort,
       take: (fragments, bytes) => this.#takeFromPeer(fragments, bytes),
+      series: this.#parts.protocols.forwarded?.receiver,
       replicas: storage.replication,
       deletes: this.#parts.deletes.ofCluster,
       hosts: hosts.watch,

@@ -58,7 +58,7 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
   queries.results.addMetrics(metrics);
   queries.activity.addMetrics(metrics);
   queries.parts?.addMetrics(metrics);
-  if (cluster !== undefined && router !== undefined)
-    member?.addClusterMetrics(metrics, cluster, router, replication);
+  if (cluster !== undefined && router !== undefined && protocols.forwarded !== undefined)
+    member?.addClusterMetrics(metrics, cluster, router, protocols.forwarded.forwarder, replication);
   return metrics;
 }

@@ -13,6 +13,7 @@ import type { Routes } from "@mon/rpc";
 import { type CallerServices, MonitorHandlers } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
+import { composeForwarding, type SeriesForwarding } from "./forwarding.ts";
 import { composeImports } from "./imports.ts";
 import { foreignRules } from "./ingestion.ts";
 import { createProtocolWrites, type ProtocolWrites, timed } from "./protocol-writes.ts";
@@ -25,6 +26,7 @@ export interface Protocols {
   readonly imported: ProtocolWrites;
   /** Undefined for a standalone broker. */
   readonly otlpPeers: WriterPeers | undefined;
+  readonly forwarded: SeriesForwarding | undefined;
 }
 
 /** Maximum decompressed size of a remote write or OTLP request. Senders such as vmagent retry a larger one indefinitely. */
@@ -71,6 +73,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
   });
   const otlpRoute = timed(activity.otlp, createMetricsRoute({ ...otlpWrites, metrics: otlp }));
   const exportByGrpc = timed(activity.otlp, createMetricsService(otlp).export);
+  const forwarded = composeForwarding(context, core, activity.remote_write);
   const imports = composeImports(context, core);
   return {
     services: {
@@ -82,7 +85,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     routes: {
       "POST /api/v1/write": timed(
         activity.remote_write,
-        createRemoteWrite({ ...writesBy(activity.remote_write), haPairs }),
+        createRemoteWrite({ ...writesBy(activity.remote_write), haPairs, forwarding: forwarded?.forwarding }),
       ),
       ...haPairs.routes,
       "POST /v1/metrics": otlpRoute,
@@ -92,6 +95,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     activity,
     imported: imports.activity,
     otlpPeers,
+    forwarded,
   };
 }
 

@@ -9,6 +9,8 @@ export { OwnersTarget } from "./copies/owners-target.ts";
 export { Replication } from "./copies/replication.ts";
 export { listStoreSizes } from "./copies/store-sizes.ts";
 export { ClusterDeletes } from "./deletes/cluster-deletes.ts";
+export { SeriesForwarder } from "./forwarding/series-forwarder.ts";
+export type { SeriesReceiver } from "./forwarding/series-messages.ts";
 export { addClusterMetrics } from "./members/cluster-metrics.ts";
 export { recoverCluster } from "./recovery/recovery.ts";
 export { LocalBrokers } from "./scaling/local-brokers.ts";

@@ -3,12 +3,13 @@ import { intervalMs, Sender, SenderWorld, type Transport } from "./support/sende
 
 const minute = 60_000;
 const name = "Prometheus at 127.0.0.1";
-const transports: Transport[] = [1, 3].flatMap((brokers) =>
-  [true, false].flatMap((keepsAlive) => [0, 4_500].map((batchMs) => ({ brokers, keepsAlive, batchMs }))),
+const clusters = [{ brokers: 1 }, { brokers: 3 }, { brokers: 5, isRouted: true }];
+const transports: Transport[] = clusters.flatMap((cluster) =>
+  [true, false].flatMap((keepsAlive) => [0, 4_500].map((batchMs) => ({ ...cluster, keepsAlive, batchMs }))),
 );
 
 describe.each(transports)(
-  "with $brokers brokers, keep-alive $keepsAlive and batches of $batchMs ms",
+  "with $brokers brokers, routing $isRouted, keep-alive $keepsAlive and batches of $batchMs ms",
   (transport) => {
     async function running(...senders: Sender[]): Promise<SenderWorld> {
       const world = new SenderWorld(transport, senders);
@@ -48,6 +49,17 @@ describe.each(transports)(
       await world.pass(2 * minute);
       expect(world.down).toEqual([]);
     });
+
+    it.runIf(transport.isRouted)(
+      "a restart of a sender takes no host down if each of its hosts has another owner",
+      async () => {
+        const sender = new Sender("web", 3);
+        await using world = await running(sender);
+        sender.state = "stopped";
+        await world.pass(100_000);
+        expect([world.down, world.lateSenders]).toEqual([[], [`${name}: 3`]]);
+      },
+    );
 
     it("the hosts of a sender that stays silent are down after the doubt's timeout, and the sender stays late (P11)", async () => {
       const sender = new Sender("web", 6);
@@ -122,30 +134,33 @@ describe.each(transports)(
   },
 );
 
-describe.each([1, 3])("behind a load balancer that pools its connections to %i brokers", (brokers) => {
-  it.each([
-    ["programs", 0, { program: "vmagent" }, {}, "vmagent at 127.0.0.1"],
-    ["programs", 4_500, { program: "vmagent" }, {}, "vmagent at 127.0.0.1"],
-    ["labels", 0, { labels: { site: "east" } }, { labels: { site: "west" } }, `${name} (site=east)`],
-    ["labels", 4_500, { labels: { site: "east" } }, {}, `${name} (site=east)`],
-    ["requests", 4_500, { isScraper: true, hasUp: true }, { isScraper: true, hasUp: true }, name],
-  ])(
-    "senders are told apart by their %s, with batches of %i ms",
-    async (_by, batchMs, ofEast, ofWest, late) => {
-      const east = Object.assign(new Sender("east", 10), ofEast);
-      const west = Object.assign(new Sender("west", 10), ofWest);
-      await using world = new SenderWorld({ brokers, keepsAlive: false, isPooled: true, batchMs }, [
-        east,
-        west,
-      ]);
-      await world.pass(4 * minute);
-      east.state = "stopped";
-      west.dead.add("west-3");
-      await world.pass(100_000);
-      expect([world.down, world.lateSenders]).toEqual([["west-3"], [`${late}: 10`]]);
-    },
-  );
-});
+describe.each(clusters)(
+  "behind a load balancer that pools its connections to $brokers brokers",
+  (cluster) => {
+    it.each([
+      ["programs", 0, { program: "vmagent" }, {}, "vmagent at 127.0.0.1"],
+      ["programs", 4_500, { program: "vmagent" }, {}, "vmagent at 127.0.0.1"],
+      ["labels", 0, { labels: { site: "east" } }, { labels: { site: "west" } }, `${name} (site=east)`],
+      ["labels", 4_500, { labels: { site: "east" } }, {}, `${name} (site=east)`],
+      ["requests", 4_500, { isScraper: true, hasUp: true }, { isScraper: true, hasUp: true }, name],
+    ])(
+      "senders are told apart by their %s, with batches of %i ms",
+      async (_by, batchMs, ofEast, ofWest, late) => {
+        const east = Object.assign(new Sender("east", 10), ofEast);
+        const west = Object.assign(new Sender("west", 10), ofWest);
+        await using world = new SenderWorld({ ...cluster, keepsAlive: false, isPooled: true, batchMs }, [
+          east,
+          west,
+        ]);
+        await world.pass(4 * minute);
+        east.state = "stopped";
+        west.dead.add("west-3");
+        await world.pass(100_000);
+        expect([world.down, world.lateSenders]).toEqual([["west-3"], [`${late}: 10`]]);
+      },
+    );
+  },
+);
 
 describe.each<[string, Partial<Transport>]>([
   ["its own connection", { keepsAlive: true }],

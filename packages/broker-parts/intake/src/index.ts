@@ -4,7 +4,7 @@
  */
 
 export { BatchReader } from "./batch.ts";
-export { type BatcherOptions, defaultBatcherOptions } from "./batcher.ts";
+export { Batcher, type BatcherOptions, defaultBatcherOptions } from "./batcher.ts";
 export { ByteBudget, OverloadError, type RequestGate } from "./byte-budget.ts";
 export { type Collision, Collisions } from "./collisions.ts";
 export { columnRowsMin } from "./columns/row-range.ts";

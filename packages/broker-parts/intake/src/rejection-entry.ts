@@ -18,6 +18,10 @@ export interface SenderLink {
   readonly isStream?: boolean;
   /** Whether the protocol is that of scrapers, which report a dead host with an `up` of 0. */
   readonly isScraper?: boolean;
+  /** Some of the sender's hosts, if brokers get only the series of those that they own. */
+  readonly hostIds?: readonly string[];
+  /** Whether the whole call has several hosts, of which this broker may get only one. */
+  readonly hasSeveralHosts?: boolean;
 }
 
 /** A sender, and how its samples are compared with those that are stored for the same timestamps. */

@@ -11,6 +11,8 @@ const nameLabel = viewOf("__name__");
 
 /** The rank of `instance`. */
 export const instanceRank: number = hostLabelNames.indexOf("instance");
+/** The rank of `job`, which is the last. */
+export const jobRank: number = hostLabelNames.indexOf("job");
 /** The rank of labels that name no host. */
 export const noRank: number = hostLabelNames.length;
 

@@ -7,6 +7,8 @@ export { isSampleLine, readExposition } from "./formats/exposition.ts";
 export { SampleGatherer, type SampleValue, type SeriesIdentity } from "./formats/sample-gatherer.ts";
 export { sampleCountOf } from "./formats/series-samples.ts";
 export { atLine, type TextLine, textLines } from "./formats/text-lines.ts";
+export { createSeriesReceiver } from "./forwarding/series-receiver.ts";
+export type { Forwarding } from "./forwarding/store-on-owners.ts";
 export { HaNode } from "./ha/ha-node.ts";
 export { isSendersOwn } from "./ha/replica-labels.ts";
 export { encodeHistogram } from "./histograms/message.ts";

@@ -431,9 +431,12 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   }
 
   isStoredHere(hostId: string, timestampMs: number): boolean {
-    return this.#rings.view.topology.forWrites
-      .owners(hostId, timestampMs)
-      .includes(this.#deps.cluster.nodeId);
+    return this.ownersOf(hostId, timestampMs).includes(this.#deps.cluster.nodeId);
+  }
+
+  /** Returns the members that should have the copies of new samples, in order of preference. */
+  ownersOf(hostId: string, timestampMs: number): readonly string[] {
+    return this.#rings.view.topology.forWrites.owners(hostId, timestampMs);
   }
 
   async write(_lane: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {

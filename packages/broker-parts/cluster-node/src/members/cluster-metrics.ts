@@ -5,6 +5,7 @@ import { scalingPart } from "@mon/shared-state";
 import { Gauge, type Registry } from "prom-client";
 import type { ClusterMember } from "../cluster-member.ts";
 import type { Replication } from "../copies/replication.ts";
+import type { SeriesForwarder } from "../forwarding/series-forwarder.ts";
 import type { Router } from "../shared-store/router.ts";
 
 const memberStates: readonly MemberState[] = ["joining", "active", "leaving", "left", "down"];
@@ -14,6 +15,7 @@ export function addClusterMetrics(
   registry: Registry,
   cluster: ClusterMember,
   router: Router,
+  forwarder: SeriesForwarder,
   replication: Replication | undefined,
 ): void {
   const gauge = (name: string, help: string, read: () => number): void =>
@@ -114,6 +116,20 @@ export function addClusterMetrics(
   counter("mon_stood_in_reports_total", "Reports stored here because their owner did not answer.", () => {
     return router.counters.stoodIn;
   });
+  counter(
+    "mon_forwarded_samples_total",
+    "Samples of remote write that their owners have validated and stored.",
+    () => {
+      return forwarder.counters.samples;
+    },
+  );
+  counter(
+    "mon_stood_in_writes_total",
+    "Parts of remote writes that were handled here because their owner did not take them.",
+    () => {
+      return forwarder.counters.untaken;
+    },
+  );
   const scaling = cluster.consensus.part(scalingPart);
   gauge("mon_scaling_desired_brokers", "The desired number of brokers; 0 while nothing is decided.", () => {
     return scaling.machine.state.decisions.at(-1)?.desired ?? 0;

@@ -78,6 +78,27 @@ export function isAvoided(members: JudgedMembers, nodeId: string): boolean {
   return isOverdue || members.impairmentOf(nodeId) !== undefined;
 }
 
+/** How often it is checked whether a member that a write waits for has stalled, in milliseconds. */
+const avoidedCheckMs = 100;
+
+/** Waits for the reply of a member. @throws {ConnectError} UNAVAILABLE as soon as the member {@link isAvoided | is avoided} */
+export async function untilAvoided<Reply>(
+  members: JudgedMembers,
+  nodeId: string,
+  reply: Promise<Reply>,
+): Promise<Reply> {
+  const silence = Promise.withResolvers<never>();
+  const timer = setInterval(() => {
+    if (isAvoided(members, nodeId))
+      silence.reject(new ConnectError(`${nodeId} has stalled or is impaired`, Code.Unavailable));
+  }, avoidedCheckMs);
+  try {
+    return await Promise.race([reply, silence.promise]);
+  } finally {
+    clearInterval(timer);
+  }
+}
+
 /**
  * Pings every other member twice a second, and judges their health by the answers: a member that can only send, and not be reached,
  * counts as silent.

@@ -6,6 +6,8 @@ import type {
   FlushService,
   ForwardRequest,
   ForwardResponseSchema,
+  ForwardSeriesRequest,
+  ForwardSeriesResponseSchema,
   WriteReplicasRequest,
   WriteReplicasResponseSchema,
 } from "@mon/proto/internal";
@@ -17,6 +19,12 @@ export interface FlushServiceDeps {
     request: ForwardRequest,
     context: HandlerContext,
   ) => Promise<MessageInitShape<typeof ForwardResponseSchema>>;
+  readonly series?:
+    | ((
+        request: ForwardSeriesRequest,
+        context: HandlerContext,
+      ) => Promise<MessageInitShape<typeof ForwardSeriesResponseSchema>>)
+    | undefined;
   /** Undefined where brokers share a store. */
   readonly write:
     | ((
@@ -40,6 +48,8 @@ export function createFlushService(deps: FlushServiceDeps): ServiceImpl<typeof F
     try {
       if (flush.case === "forward")
         return { case: "forwarded", value: await deps.forward(flush.value, context) };
+      if (flush.case === "series" && deps.series !== undefined)
+        return { case: "seriesStored", value: await deps.series(flush.value, context) };
       if (flush.case === "write" && deps.write !== undefined)
         return { case: "written", value: await deps.write(flush.value, context) };
       return { case: "failed", value: `this broker does not take flushes of the kind ${flush.case}` };

@@ -4,6 +4,7 @@ import type { ClusterState } from "@mon/cluster";
 import type { BrokerLoadSchema, CopyProgressSchema } from "@mon/proto";
 import type { Fragment, WriteFate } from "@mon/store";
 import type { CopyReceiver } from "../copies/replica-service.ts";
+import type { SeriesReceiver } from "../forwarding/series-messages.ts";
 import type { Seed } from "../joining/seeds.ts";
 import type { OwnResources } from "../members/own-symptoms.ts";
 import type { PeerGate } from "./peer-gate.ts";
@@ -14,6 +15,7 @@ export interface MemberServices {
   readonly agentPort: number;
   /** Stores reports that other brokers have forwarded, and never forwards them again. Returns undefined if the budget is full. */
   readonly take: (fragments: readonly Fragment[], bytes: number) => Promise<readonly WriteFate[]> | undefined;
+  readonly series?: SeriesReceiver | undefined;
   /** How busy this broker is. */
   readonly load?: (() => MessageInitShape<typeof BrokerLoadSchema>) | undefined;
   /** Called on every heartbeat. */

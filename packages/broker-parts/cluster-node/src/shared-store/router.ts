@@ -5,7 +5,7 @@ import type { IntakeRoutes } from "@mon/intake";
 import type { Fragment, WriteFate } from "@mon/store";
 import type { Appender } from "@mon/store/internal";
 import { rowCountOf } from "@mon/store/internal";
-import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
+import { type JudgedMembers, untilAvoided } from "../members/heartbeats.ts";
 
 /** What a router needs of its cluster. */
 export interface RoutedCluster extends JudgedMembers {
@@ -26,8 +26,6 @@ export interface RouterDeps {
 
 /** The retry delay for reports that another broker had no room for, in milliseconds. */
 const retryDelayMs = 1_000;
-/** How often it checks whether a broker that it waits for has stalled, in milliseconds. */
-const checkMs = 100;
 
 /**
  * Chooses the broker that writes a report to a shared store. That is the owner of its host or, while the owner is unreachable,
@@ -67,10 +65,10 @@ export class Router implements IntakeRoutes {
   }
 
   async write(lane: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
-    const { store } = this.#deps;
+    const { store, cluster } = this.#deps;
     const reports = fragments.reduce((sum, fragment) => sum + rowCountOf(fragment), 0);
     try {
-      const fates = await this.#forward(lane, fragments);
+      const fates = await untilAvoided(cluster, lane, cluster.forward(lane, fragments));
       this.counters.forwarded += reports;
       return fates;
     } catch (error) {
@@ -79,21 +77,6 @@ export class Router implements IntakeRoutes {
         return fragments.map(() => ({ status: "retry", reason: `${lane}: ${rawMessage}`, retryDelayMs }));
       this.counters.stoodIn += reports;
       return await store.write(fragments);
-    }
-  }
-
-  /** @throws {ConnectError} when the broker did not answer, or has stalled */
-  async #forward(nodeId: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
-    const { cluster } = this.#deps;
-    const silence = Promise.withResolvers<never>();
-    const timer = setInterval(() => {
-      if (!isAvoided(cluster, nodeId)) return;
-      silence.reject(new ConnectError(`${nodeId} has stalled or is impaired`, Code.Unavailable));
-    }, checkMs);
-    try {
-      return await Promise.race([cluster.forward(nodeId, fragments), silence.promise]);
-    } finally {
-      clearInterval(timer);
     }
   }
 

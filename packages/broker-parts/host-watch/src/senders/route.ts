@@ -13,20 +13,27 @@ const delayDrift = 0.05;
 const steadyMs = 250;
 /** Timestamps that advance by this many of their usual steps have a gap. */
 export const gapSteps = 1.5;
+/** A host that was last forwarded this many milliseconds before another is no witness for it. */
+export const witnessMs = 600_000;
 const never = Number.NEGATIVE_INFINITY;
 
 /** A connection, or a single call: everything that arrives on it comes from one sender. Times are monotonic. */
 export class Channel {
   readonly name: string;
+  /** What its calls have in common: they are one call or on one connection, have one name, or are parts that have named the same hosts. */
+  readonly kind: "own" | "name" | "hosts";
   link: SenderLink | undefined;
   arrivalMs: number = never;
   dueMs: number = never;
   /** The hosts of its last reports, as a ring. */
   readonly routes: Route[] = [];
+  /** Hosts of the same sender whose reports other brokers may get. */
+  hostIds: readonly string[] | undefined;
   #next = 0;
 
-  constructor(name: string) {
+  constructor(name: string, kind: Channel["kind"] = "own") {
     this.name = name;
+    this.kind = kind;
   }
 
   /** Whether a host has the labels of only some of the other hosts, so that it seems to be of another sender. */

@@ -1,7 +1,15 @@
 import type { SenderQuestion } from "@mon/hostmgr/hosts";
 import type { SenderLink } from "@mon/intake";
 import { LRUCache } from "lru-cache";
-import { advanceRoute, Channel, channelHostsMax, gapSteps, type Route, senderNameOf } from "./route.ts";
+import {
+  advanceRoute,
+  Channel,
+  channelHostsMax,
+  gapSteps,
+  type Route,
+  senderNameOf,
+  witnessMs,
+} from "./route.ts";
 
 /** What one broker has seen of a host's sender. Its fields are those of `SenderProgress`, which combines the views of all brokers. */
 export interface SenderView {
@@ -9,6 +17,8 @@ export interface SenderView {
   readonly witnesses: readonly string[];
   /** Whether the broker knows neither the host nor a witness, and has found the sender only by its name. */
   readonly isGuess: boolean;
+  /** Whether the hosts are grouped only by the name of their sender. */
+  readonly isByName: boolean;
   readonly quietMs: number;
   /** The time since the latest due time of any report. */
   readonly aheadMs: number;
@@ -21,10 +31,10 @@ export interface SenderView {
 
 /** How many witnesses a view names. */
 const namedMax = 3;
-/** A host that was last forwarded this many milliseconds before another is no witness for it. */
-const witnessMs = 600_000;
 /** A lag of less than this many intervals cannot make a report late. */
 const lagIntervalsMin = 0.9;
+/** The limit on the hosts that other brokers have named. A large fleet needs few of them, because each owner gets many of its hosts. */
+const namedHostsMax = 10_000;
 const never = Number.NEGATIVE_INFINITY;
 
 type Reports = readonly { readonly hostId: string }[];
@@ -52,6 +62,8 @@ export class SenderLog {
   readonly #byName: LRUCache<string, Channel>;
   /** For each name, one host. After a restart of the brokers, a host that has not returned has no other witness. */
   readonly #named: LRUCache<string, Route>;
+  /** For the hosts that a divided call has named, the channel on which this broker got its part. */
+  readonly #byHost = new LRUCache<string, Channel>({ maxSize: namedHostsMax, sizeCalculation: () => 1 });
 
   constructor(deps: SenderLogDeps) {
     this.#deps = deps;
@@ -62,10 +74,17 @@ export class SenderLog {
 
   /** Returns the channel of some reports that have arrived together. */
   channelOf(link: SenderLink, reports: Reports): Channel {
+    const channel = this.#channelOf(link, reports);
+    channel.hostIds = link.hostIds;
+    for (const id of link.hostIds ?? []) this.#byHost.set(id, channel);
+    return channel;
+  }
+
+  #channelOf(link: SenderLink, reports: Reports): Channel {
     const { connection } = link;
     const firstId = reports[0]?.hostId;
     const first = firstId === undefined ? undefined : this.#deps.routeOf(firstId);
-    const hasSeveralHosts = reports.some(({ hostId }) => hostId !== firstId);
+    const hasSeveralHosts = link.hasSeveralHosts === true || reports.some(({ hostId }) => hostId !== firstId);
     const isShared = connection === undefined || this.#isPooled(connection, link, first, reports);
     // A scraper keeps reporting a dead host, so the hosts of one request suffice, and they are of one sender also on a pooled connection.
     const isScrape = hasSeveralHosts && link.isScraper === true && first?.isScraped === true;
@@ -74,11 +93,29 @@ export class SenderLog {
     this.#channels.set(key, channel);
     channel.link ??= link;
     const isNew = channel.link === link && channel.routes.length === 0;
-    if (first === undefined || !isNew || isScrape || link.isStream || (hasSeveralHosts && !isShared))
-      return channel;
+    if (isScrape || (isNew && hasSeveralHosts && !isShared))
+      return link.hasSeveralHosts ? this.#continued(link) : channel;
+    if (first === undefined || !isNew || link.isStream) return channel;
     const name = link.name + (this.#hasOwnLabels(first, reports) ? first.labels.text : "");
-    if (!this.#byName.has(name)) this.#byName.set(name, new Channel(link.name));
+    if (!this.#byName.has(name)) this.#byName.set(name, new Channel(link.name, "name"));
     return this.#byName.get(name)!;
+  }
+
+  /** The part of a call may have too few hosts to be witnesses, so it continues the channel of an earlier call that had one of its hosts. */
+  #continued({ name, hostIds = [] }: SenderLink): Channel {
+    const earlier = hostIds.map((id) => this.#byHost.get(id));
+    return earlier.find((each) => each?.kind === "hosts" && each.name === name) ?? new Channel(name, "hosts");
+  }
+
+  /** Finds a host that arrives with calls that have named one of some hosts. @param sender - their sender's name */
+  #relatedTo(hostIds: readonly string[], sender: string): Route | undefined {
+    for (const id of hostIds) {
+      const channel = this.#byHost.get(id);
+      if (channel === undefined || !`${sender} (`.startsWith(`${channel.name} (`)) continue;
+      const route = channel.routes.find((each) => each.isWitness && each.channel === channel);
+      if (route !== undefined) return route;
+    }
+    return undefined;
   }
 
   /** Whether a connection has carried the calls of several senders, including this call. */
@@ -123,7 +160,7 @@ export class SenderLog {
 
   /** Returns the name of a host's sender; undefined unless that forwards other hosts too. */
   senderOf(route: Route): string | undefined {
-    if (!someWitness(route, () => true)) return undefined;
+    if (!someWitness(route, () => true) && namedWitnesses(route).length === 0) return undefined;
     const name = senderNameOf(route);
     this.#named.set(name, route);
     return name;
@@ -136,21 +173,25 @@ export class SenderLog {
     const own = heard?.channel === undefined ? undefined : heard;
     const name = own === undefined ? sender : senderNameOf(own);
     const hints = hinted.flatMap((id) => routeOf(id) ?? []).filter((route) => senderNameOf(route) === name);
-    const first = own ?? hints[0] ?? this.#named.get(sender);
+    const related = this.#relatedTo([key, ...hinted], name);
+    const known = own ?? hints[0];
+    const first = known ?? related ?? this.#named.get(sender);
     if (first?.channel === undefined) return undefined;
-    const all = withWitnesses([first, ...hints]);
+    const all = withWitnesses([first, ...hints, ...(related === undefined ? [] : [related])]);
     const nowMs = monotonicNow();
     const { arrivalMs, dueMs, timestampMs, resumedMs, lagging } = latestOf(all, nowMs, intervalMs);
     const { channel } = first;
     const previous = first.previous?.name === channel.name ? first.previous : channel;
+    const heardIds = all
+      .slice(0, namedMax + 1)
+      .filter((route) => route !== own)
+      .slice(0, namedMax)
+      .map(({ hostId }) => hostId);
     return {
-      sender: senderNameOf(first),
-      witnesses: all
-        .slice(0, namedMax + 1)
-        .filter((route) => route !== own)
-        .slice(0, namedMax)
-        .map(({ hostId }) => hostId),
-      isGuess: own === undefined && hints.length === 0,
+      sender: first === related && known === undefined ? name : senderNameOf(first),
+      witnesses: [...new Set([...heardIds, ...(own === undefined ? [] : namedWitnesses(own))])],
+      isGuess: known === undefined && related === undefined,
+      isByName: channel.kind === "name",
       quietMs: nowMs - Math.max(arrivalMs, channel.arrivalMs, previous.arrivalMs),
       aheadMs: nowMs - Math.max(dueMs, channel.dueMs, previous.dueMs),
       laggingMs: lagging === undefined ? 0 : nowMs - lagging.dueMs,
@@ -189,6 +230,12 @@ function latestOf(routes: readonly Route[], nowMs: number, intervalMs: number): 
     }
   }
   return latest;
+}
+
+/** Returns the other hosts that the broker which received a host's last requests has named. Their owners know their progress. */
+function namedWitnesses({ hostId, channel, previous }: Route): string[] {
+  const earlier = previous?.name === channel?.name ? previous?.hostIds : undefined;
+  return [...(channel?.hostIds ?? []), ...(earlier ?? [])].filter((id) => id !== hostId).slice(0, namedMax);
 }
 
 /** Adds the witnesses of some hosts, and theirs while there are few, because a single request may have only a few hosts. */

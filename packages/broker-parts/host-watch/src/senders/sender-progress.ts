@@ -9,15 +9,32 @@ export interface SenderProgressDeps extends Peers<HostPeerClient> {
   readonly viewOf: (question: SenderQuestion) => SenderView | undefined;
 }
 
+type Progress = Promise<ReadonlyMap<string, SenderProgress>>;
+
 /** The timeout is short, because a host's lateness waits for the responses. */
 const call = { timeoutMs: 1_000 } as const;
 const questionsPerRequest = 1_000;
 
 /** Asks all brokers about the senders of some hosts, since a sender's requests may reach any of them. Silent brokers are left out. */
-export async function senderProgress(
-  deps: SenderProgressDeps,
+export function senderProgress(deps: SenderProgressDeps, questions: readonly SenderQuestion[]): Progress {
+  return askWithWitnesses((some) => ask(deps, some), questions);
+}
+
+/** A sender may seem silent only because its other hosts go to other brokers. They respond once a question names these hosts. */
+export async function askWithWitnesses(
+  askAll: (questions: readonly SenderQuestion[]) => Progress,
   questions: readonly SenderQuestion[],
-): Promise<ReadonlyMap<string, SenderProgress>> {
+): Progress {
+  const progress = await askAll(questions);
+  const informed = questions.flatMap((question) => {
+    const { witnesses = [], quietMs = 0 } = progress.get(question.key) ?? {};
+    const isOpen = question.witnesses.length === 0 && witnesses.length > 0 && quietMs > question.intervalMs;
+    return isOpen ? { ...question, witnesses } : [];
+  });
+  return informed.length === 0 ? progress : new Map([...progress, ...(await askAll(informed))]);
+}
+
+async function ask(deps: SenderProgressDeps, questions: readonly SenderQuestion[]): Progress {
   const views = new Map<string, SenderView[]>();
   const add = (key: string, view: SenderView): unknown => views.set(key, [...(views.get(key) ?? []), view]);
   await callPeers(deps, call, async (peer, { nodeId, options }) => {
@@ -51,7 +68,10 @@ export function viewMessages(
 
 /** Combines the views of the brokers. The sender is as far as any has seen it get, unless one has seen a queue that lags. */
 export function combined(all: readonly SenderView[]): SenderProgress {
-  const views = all.some(({ isGuess }) => !isGuess) ? all.filter(({ isGuess }) => !isGuess) : all;
+  const known = all.filter(({ isGuess }) => !isGuess);
+  // Hosts that are grouped by their sender's name are one group on all brokers.
+  const isByName = known.length > 0 && known.every((view) => view.isByName);
+  const views = known.length === 0 ? all : all.filter((view) => !view.isGuess || (isByName && view.isByName));
   const latest = views.toSorted((a, b) => a.quietMs - b.quietMs);
   const least = (ageOf: (view: SenderView) => number): number => Math.min(...views.map(ageOf));
   const ownMs = least((view) => view.ownMs ?? Number.POSITIVE_INFINITY);

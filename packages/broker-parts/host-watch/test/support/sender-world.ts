@@ -3,7 +3,8 @@ import { fragmentFromSamples } from "@mon/store";
 import { VirtualClock } from "../../../../../tools/harness/virtual-clock.ts";
 import { lateSendersOf } from "../../src/host-silence.ts";
 import { ReportListener } from "../../src/report-listener.ts";
-import { combined } from "../../src/senders/sender-progress.ts";
+import { SenderHosts } from "../../src/senders/sender-hosts.ts";
+import { askWithWitnesses, combined } from "../../src/senders/sender-progress.ts";
 
 export const intervalMs = 15_000;
 const stepMs = 250;
@@ -19,6 +20,8 @@ export interface Transport {
   readonly isPooled?: boolean;
   /** Whether that load balancer names the sender's address, so that the connection says nothing. */
   readonly isForwarded?: boolean;
+  /** Whether the broker that receives a request passes each host to its owner. */
+  readonly isRouted?: boolean;
 }
 
 /** A queue that scrapes its hosts evenly over the interval, and sends the scrapes in order. All have the same address. */
@@ -64,6 +67,7 @@ export class SenderWorld {
   readonly #fsms: HostsFsm[];
   #monitors: HostMonitor[] = [];
   #listeners: ReportListener[] = [];
+  readonly #senderHosts = new WeakMap<ReportListener, SenderHosts>();
   readonly #states = new Map<string, string>();
   #killed: number | undefined;
 
@@ -143,7 +147,7 @@ export class SenderWorld {
 
   #step(sender: Sender, index: number): void {
     const nowMs = this.clock.now();
-    const { keepsAlive, batchMs, brokers, isPooled, isForwarded } = this.#transport;
+    const { keepsAlive, batchMs, brokers, isPooled, isForwarded, isRouted } = this.#transport;
     for (const [i, hostId] of sender.hosts.entries()) {
       const offsetMs = Math.floor(((i / sender.hosts.length) * intervalMs) / stepMs) * stepMs;
       if (nowMs % intervalMs === offsetMs && sender.state !== "stopped" && !sender.dead.has(hostId))
@@ -165,14 +169,23 @@ export class SenderWorld {
       );
     const listener = this.#listeners[this.#liveOf((keepsAlive ? index : sender.requests++) % brokers)]!;
     const connection = keepsAlive ? sender.connection : isPooled ? listener : {};
-    listener.received(
-      sent.map(({ hostId, timestampMs }) => fragmentFromSamples(hostId, timestampMs, samplesOf(hostId))),
-      {
-        name: `${sender.program} at 127.0.0.1`,
-        connection: isForwarded ? undefined : connection,
-        isScraper: sender.isScraper,
-      },
+    const reports = sent.map(({ hostId, timestampMs }) =>
+      fragmentFromSamples(hostId, timestampMs, samplesOf(hostId)),
     );
+    const link = {
+      name: `${sender.program} at 127.0.0.1`,
+      connection: isForwarded ? undefined : connection,
+      isScraper: sender.isScraper,
+    };
+    if (!isRouted) {
+      listener.received(reports, link);
+      return;
+    }
+    const ids = [...new Set(sent.map(({ hostId }) => hostId))];
+    const labels = new Map(Object.entries(sender.labelsOf(ids[0]!)));
+    const named = this.#senderHosts.get(listener)!.note(link, ids.slice(0, 8), labels);
+    for (const [owner, own] of Map.groupBy(reports, ({ hostId }) => this.#indexOf(hostId)))
+      this.#listeners[owner]!.received(own, { ...named });
   }
 
   #indexOf(key: string): number {
@@ -195,7 +208,7 @@ export class SenderWorld {
 
   #listener(): ReportListener {
     const now = () => this.clock.now();
-    return new ReportListener({
+    const listener = new ReportListener({
       now,
       monotonicNow: now,
       hasPeers: this.#transport.brokers > 1,
@@ -206,11 +219,13 @@ export class SenderWorld {
       sawLabels: () => {},
       sawIdentity: () => {},
     });
+    this.#senderHosts.set(listener, new SenderHosts(now));
+    return listener;
   }
 
   #monitor(index: number, agreed: Pick<HostsFsm, "record" | "records">): HostMonitor {
     const others = this.#transport.brokers - 1;
-    const senderProgress = async (questions: readonly SenderQuestion[]) =>
+    const askAll = async (questions: readonly SenderQuestion[]) =>
       new Map(
         questions.flatMap((question) => {
           const views = this.#listeners.flatMap(({ senders }) => senders.viewOf(question) ?? []);
@@ -229,7 +244,7 @@ export class SenderWorld {
         for (const fsm of this.#fsms) fsm.apply([{ data: encodeHostsCommand(command) }]);
       },
       peers: () => ({ all: others, reachable: this.arePeersReachable ? others : others - 1 }),
-      senderProgress,
+      senderProgress: (questions) => askWithWitnesses(askAll, questions),
     });
   }
 }

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/flush.proto.
  */
 export const file_mon_v1_flush: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvZmx1c2gucHJvdG8SBm1vbi52MSKDAQoMQ2FycnlSZXF1ZXN0EhAKCHNlcXVlbmNlGAEgASgNEikKB2ZvcndhcmQYAiABKAsyFi5tb24udjEuRm9yd2FyZFJlcXVlc3RIABItCgV3cml0ZRgDIAEoCzIcLm1vbi52MS5Xcml0ZVJlcGxpY2FzUmVxdWVzdEgAQgcKBWZsdXNoIrEBCg1DYXJyeVJlc3BvbnNlEhAKCHNlcXVlbmNlGAEgASgNEiwKCWZvcndhcmRlZBgCIAEoCzIXLm1vbi52MS5Gb3J3YXJkUmVzcG9uc2VIABIwCgd3cml0dGVuGAMgASgLMh0ubW9uLnYxLldyaXRlUmVwbGljYXNSZXNwb25zZUgAEhEKB25vX3Jvb20YBCABKAlIABIQCgZmYWlsZWQYBSABKAlIAEIJCgdvdXRjb21lMkgKDEZsdXNoU2VydmljZRI4CgVDYXJyeRIULm1vbi52MS5DYXJyeVJlcXVlc3QaFS5tb24udjEuQ2FycnlSZXNwb25zZSgBMAFiBnByb3RvMw", [file_mon_v1_peer, file_mon_v1_replica]);
+  fileDesc("ChJtb24vdjEvZmx1c2gucHJvdG8SBm1vbi52MSKzAQoMQ2FycnlSZXF1ZXN0EhAKCHNlcXVlbmNlGAEgASgNEikKB2ZvcndhcmQYAiABKAsyFi5tb24udjEuRm9yd2FyZFJlcXVlc3RIABItCgV3cml0ZRgDIAEoCzIcLm1vbi52MS5Xcml0ZVJlcGxpY2FzUmVxdWVzdEgAEi4KBnNlcmllcxgEIAEoCzIcLm1vbi52MS5Gb3J3YXJkU2VyaWVzUmVxdWVzdEgAQgcKBWZsdXNoIukBCg1DYXJyeVJlc3BvbnNlEhAKCHNlcXVlbmNlGAEgASgNEiwKCWZvcndhcmRlZBgCIAEoCzIXLm1vbi52MS5Gb3J3YXJkUmVzcG9uc2VIABIwCgd3cml0dGVuGAMgASgLMh0ubW9uLnYxLldyaXRlUmVwbGljYXNSZXNwb25zZUgAEhEKB25vX3Jvb20YBCABKAlIABIQCgZmYWlsZWQYBSABKAlIABI2Cg1zZXJpZXNfc3RvcmVkGAYgASgLMh0ubW9uLnYxLkZvcndhcmRTZXJpZXNSZXNwb25zZUgAQgkKB291dGNvbWUicQoURm9yd2FyZFNlcmllc1JlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIlCgdzZW5kZXJzGAIgAygLMhQubW9uLnYxLlNlcmllc1NlbmRlchINCgVzaXplcxgDIAMoDRISCgpjb21wcmVzc2VkGAQgASgMIsUBCgxTZXJpZXNTZW5kZXISFAoMaXNfdmVyc2lvbl8yGAEgASgIEg8KB2FkZHJlc3MYAiABKAkSFQoNZmFsbGJhY2tfaG9zdBgDIAEoCRIUCgxob3N0X3BhdHRlcm4YBCABKAkSEgoKaXNfcmVwbGljYRgFIAEoCBIMCgRuYW1lGAYgASgJEhIKCmNvbm5lY3Rpb24YByABKAESEAoIaG9zdF9pZHMYCCADKAkSGQoRaGFzX3NldmVyYWxfaG9zdHMYCSABKAgiXAoVRm9yd2FyZFNlcmllc1Jlc3BvbnNlEhYKDnNhbXBsZXNfc3RvcmVkGAEgAygNEisKCmV4Y2VwdGlvbnMYAiADKAsyFy5tb24udjEuU2VyaWVzRXhjZXB0aW9uIukBCg9TZXJpZXNFeGNlcHRpb24SDQoFaW5kZXgYASABKA0SEwoLaXNfZGVjbGluZWQYAiABKAgSDwoHcmVmdXNhbBgDIAEoCRInCgdzYW1wbGVzGAQgASgLMhYubW9uLnYxLlJlamVjdGVkU2VyaWVzEioKCmhpc3RvZ3JhbXMYBSABKAsyFi5tb24udjEuUmVqZWN0ZWRTZXJpZXMSGQoRaGlzdG9ncmFtc19zdG9yZWQYBiABKA0SGAoQc3RhbGVfaGlzdG9ncmFtcxgHIAEoDRIXCg9mb3JiaWRkZW5faG9zdHMYCCADKAkiSgoOUmVqZWN0ZWRTZXJpZXMSDQoFY291bnQYASABKA0SKQoIZXhhbXBsZXMYAiADKAsyFy5tb24udjEuUmVqZWN0ZWRFeGFtcGxlIkEKD1JlamVjdGVkRXhhbXBsZRIPCgdob3N0X2lkGAEgASgJEgwKBG5hbWUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCTJICgxGbHVzaFNlcnZpY2USOAoFQ2FycnkSFC5tb24udjEuQ2FycnlSZXF1ZXN0GhUubW9uLnYxLkNhcnJ5UmVzcG9uc2UoATABYgZwcm90bzM", [file_mon_v1_peer, file_mon_v1_replica]);
 
 /**
  * A flush.
@@ -50,6 +50,14 @@ export type CarryRequest = Message<"mon.v1.CarryRequest"> & {
      */
     value: WriteReplicasRequest;
     case: "write";
+  } | {
+    /**
+     * Series of remote write for the hosts that the receiver owns.
+     *
+     * @generated from field: mon.v1.ForwardSeriesRequest series = 4;
+     */
+    value: ForwardSeriesRequest;
+    case: "series";
   } | { case: undefined; value?: undefined };
 };
 
@@ -110,6 +118,14 @@ export type CarryResponse = Message<"mon.v1.CarryResponse"> & {
      */
     value: string;
     case: "failed";
+  } | {
+    /**
+     * The result of series of remote write.
+     *
+     * @generated from field: mon.v1.ForwardSeriesResponse series_stored = 6;
+     */
+    value: ForwardSeriesResponse;
+    case: "seriesStored";
   } | { case: undefined; value?: undefined };
 };
 
@@ -119,6 +135,286 @@ export type CarryResponse = Message<"mon.v1.CarryResponse"> & {
  */
 export const CarryResponseSchema: GenMessage<CarryResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_flush, 1);
+
+/**
+ * Parts of remote write requests that have not been validated. They are never forwarded again.
+ *
+ * @generated from message mon.v1.ForwardSeriesRequest
+ */
+export type ForwardSeriesRequest = Message<"mon.v1.ForwardSeriesRequest"> & {
+  /**
+   * Who sends them.
+   *
+   * @generated from field: string node_id = 1;
+   */
+  nodeId: string;
+
+  /**
+   * The senders of the parts.
+   *
+   * @generated from field: repeated mon.v1.SeriesSender senders = 2;
+   */
+  senders: SeriesSender[];
+
+  /**
+   * The size of each part before compression.
+   *
+   * @generated from field: repeated uint32 sizes = 3;
+   */
+  sizes: number[];
+
+  /**
+   * The parts, one after another in one zstd frame. Each is a valid request of its sender's version.
+   *
+   * @generated from field: bytes compressed = 4;
+   */
+  compressed: Uint8Array;
+};
+
+/**
+ * Describes the message mon.v1.ForwardSeriesRequest.
+ * Use `create(ForwardSeriesRequestSchema)` to create a new message.
+ */
+export const ForwardSeriesRequestSchema: GenMessage<ForwardSeriesRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_flush, 2);
+
+/**
+ * What the broker that has received a remote write knows about its sender.
+ *
+ * @generated from message mon.v1.SeriesSender
+ */
+export type SeriesSender = Message<"mon.v1.SeriesSender"> & {
+  /**
+   * Whether the request is of version 2.
+   *
+   * @generated from field: bool is_version_2 = 1;
+   */
+  isVersion2: boolean;
+
+  /**
+   * The sender's address, without its port.
+   *
+   * @generated from field: string address = 2;
+   */
+  address: string;
+
+  /**
+   * The host of series that name none.
+   *
+   * @generated from field: string fallback_host = 3;
+   */
+  fallbackHost: string;
+
+  /**
+   * The hosts for which it may report. It is empty if it may report for all.
+   *
+   * @generated from field: string host_pattern = 4;
+   */
+  hostPattern: string;
+
+  /**
+   * Whether it is a replica of an HA pair, so that another sender may have stored a different value for a timestamp.
+   *
+   * @generated from field: bool is_replica = 5;
+   */
+  isReplica: boolean;
+
+  /**
+   * Its program and address.
+   *
+   * @generated from field: string name = 6;
+   */
+  name: string;
+
+  /**
+   * A random number for its connection; 0 if a proxy may share that between senders.
+   *
+   * @generated from field: double connection = 7;
+   */
+  connection: number;
+
+  /**
+   * Some of its hosts, whichever brokers own them.
+   *
+   * @generated from field: repeated string host_ids = 8;
+   */
+  hostIds: string[];
+
+  /**
+   * Whether the whole request had several hosts.
+   *
+   * @generated from field: bool has_several_hosts = 9;
+   */
+  hasSeveralHosts: boolean;
+};
+
+/**
+ * Describes the message mon.v1.SeriesSender.
+ * Use `create(SeriesSenderSchema)` to create a new message.
+ */
+export const SeriesSenderSchema: GenMessage<SeriesSender> = /*@__PURE__*/
+  messageDesc(file_mon_v1_flush, 3);
+
+/**
+ * The result of parts of remote write requests.
+ *
+ * @generated from message mon.v1.ForwardSeriesResponse
+ */
+export type ForwardSeriesResponse = Message<"mon.v1.ForwardSeriesResponse"> & {
+  /**
+   * The number of stored float samples of each part.
+   *
+   * @generated from field: repeated uint32 samples_stored = 1;
+   */
+  samplesStored: number[];
+
+  /**
+   * The parts of which there is more to say.
+   *
+   * @generated from field: repeated mon.v1.SeriesException exceptions = 2;
+   */
+  exceptions: SeriesException[];
+};
+
+/**
+ * Describes the message mon.v1.ForwardSeriesResponse.
+ * Use `create(ForwardSeriesResponseSchema)` to create a new message.
+ */
+export const ForwardSeriesResponseSchema: GenMessage<ForwardSeriesResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_flush, 4);
+
+/**
+ * The result of a part that had native histograms, or that was not stored in full.
+ *
+ * @generated from message mon.v1.SeriesException
+ */
+export type SeriesException = Message<"mon.v1.SeriesException"> & {
+  /**
+   * The position of the part in its message.
+   *
+   * @generated from field: uint32 index = 1;
+   */
+  index: number;
+
+  /**
+   * Whether the part is invalid, or the broker has become unfit. The forwarding broker then handles it itself.
+   *
+   * @generated from field: bool is_declined = 2;
+   */
+  isDeclined: boolean;
+
+  /**
+   * Why some samples could not be stored now, although a retry may store them.
+   *
+   * @generated from field: string refusal = 3;
+   */
+  refusal: string;
+
+  /**
+   * The rejected float samples.
+   *
+   * @generated from field: mon.v1.RejectedSeries samples = 4;
+   */
+  samples?: RejectedSeries | undefined;
+
+  /**
+   * The rejected native histograms.
+   *
+   * @generated from field: mon.v1.RejectedSeries histograms = 5;
+   */
+  histograms?: RejectedSeries | undefined;
+
+  /**
+   * The number of stored native histograms.
+   *
+   * @generated from field: uint32 histograms_stored = 6;
+   */
+  histogramsStored: number;
+
+  /**
+   * The number of native histograms that were stale markers. They count as float samples.
+   *
+   * @generated from field: uint32 stale_histograms = 7;
+   */
+  staleHistograms: number;
+
+  /**
+   * Some hosts for which the sender may not report, for the audit log.
+   *
+   * @generated from field: repeated string forbidden_hosts = 8;
+   */
+  forbiddenHosts: string[];
+};
+
+/**
+ * Describes the message mon.v1.SeriesException.
+ * Use `create(SeriesExceptionSchema)` to create a new message.
+ */
+export const SeriesExceptionSchema: GenMessage<SeriesException> = /*@__PURE__*/
+  messageDesc(file_mon_v1_flush, 5);
+
+/**
+ * The samples of one kind that were rejected.
+ *
+ * @generated from message mon.v1.RejectedSeries
+ */
+export type RejectedSeries = Message<"mon.v1.RejectedSeries"> & {
+  /**
+   * Their number.
+   *
+   * @generated from field: uint32 count = 1;
+   */
+  count: number;
+
+  /**
+   * The first few.
+   *
+   * @generated from field: repeated mon.v1.RejectedExample examples = 2;
+   */
+  examples: RejectedExample[];
+};
+
+/**
+ * Describes the message mon.v1.RejectedSeries.
+ * Use `create(RejectedSeriesSchema)` to create a new message.
+ */
+export const RejectedSeriesSchema: GenMessage<RejectedSeries> = /*@__PURE__*/
+  messageDesc(file_mon_v1_flush, 6);
+
+/**
+ * A rejected sample or report.
+ *
+ * @generated from message mon.v1.RejectedExample
+ */
+export type RejectedExample = Message<"mon.v1.RejectedExample"> & {
+  /**
+   * Its host.
+   *
+   * @generated from field: string host_id = 1;
+   */
+  hostId: string;
+
+  /**
+   * The metric name; empty for a whole report.
+   *
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * The cause and the remedy.
+   *
+   * @generated from field: string message = 3;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message mon.v1.RejectedExample.
+ * Use `create(RejectedExampleSchema)` to create a new message.
+ */
+export const RejectedExampleSchema: GenMessage<RejectedExample> = /*@__PURE__*/
+  messageDesc(file_mon_v1_flush, 7);
 
 /**
  * Sends received reports between connected brokers.
