@@ -118,7 +118,7 @@ it("a part returns to its receiver when the owner becomes impaired", async () =>
 
 it.each([3, 5, 2 ** 30])("a message of four bytes that declares %i is refused", async (size) => {
   const { world, messages, receiver } = setUp();
-  const compressed = await compressParts([{ pieces: [Buffer.from("part")], bytes: 4 }]);
+  const compressed = compressParts([{ pieces: [Buffer.from("part")], bytes: 4 }]);
   const request = create(ForwardSeriesRequestSchema, { senders: [{}], sizes: [size], compressed });
   await expect(takeSeries(receiver, request, {} as never)).rejects.toThrow();
   expect([messages, world.budget.used]).toEqual([[], 0]);

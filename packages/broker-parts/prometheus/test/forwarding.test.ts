@@ -181,6 +181,6 @@ it("divides the series of one huge target into parts of limited size", () => {
   const bytes = encodeWrite(fleet(1, 20_000));
   const parts = splitRequest(bytes, 1, "sender", () => "b").shares.get("b")!;
   expect(parts.length).toBeGreaterThan(2);
-  expect(Math.max(...parts.map((part) => part.bytes))).toBeLessThanOrEqual(524_288);
+  expect(Math.max(...parts.map((part) => part.bytes))).toBeLessThanOrEqual(245_760);
   expect(Buffer.concat(parts.flatMap(({ pieces }) => pieces)).equals(bytes)).toBe(true);
 });

@@ -36,12 +36,13 @@ type Reply =
 
 /**
  * An owner that works responds within two timeouts of its own flushes. One that has stalled is given up much earlier. Twice this time is
- * still below the 30 s that Prometheus waits, which leaves time to store the part from here.
+ * still below the 30 s that Prometheus waits, which leaves time to store the part from here. A full message is just below the size
+ * from which the allocator maps fresh memory.
  */
 const batching: BatcherOptions = {
   batchReportsMax: 1_024,
-  batchBytesMax: 524_288,
-  flushesInFlightMax: 4,
+  batchBytesMax: 245_760,
+  flushesInFlightMax: 8,
   lingerMs: 0,
   flushTimeoutMs: 10_000,
 };
@@ -105,7 +106,7 @@ export class SeriesForwarder {
   async #send(nodeId: string, parts: readonly Part[]): Promise<readonly Reply[]> {
     const { cluster } = this.#deps;
     if (isAvoided(cluster, nodeId)) return parts.map(() => undefined);
-    const compressed = await compressParts(parts);
+    const compressed = compressParts(parts);
     const senders = parts.map(({ sender }) => sender);
     const value = { nodeId: cluster.nodeId, senders, sizes: parts.map(({ bytes }) => bytes), compressed };
     try {

@@ -1,5 +1,4 @@
-import { promisify } from "node:util";
-import { constants, zstdCompress, zstdDecompressSync } from "node:zlib";
+import { constants, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
 import { freeBuffer } from "@mon/base/internal";
@@ -18,13 +17,15 @@ export interface SeriesReceiver {
   readonly store: (parts: readonly Buffer[], senders: readonly SeriesSender[]) => Promise<Response>;
 }
 
-const compress = promisify(zstdCompress);
 const buffers = new MessageBuffers();
 
+/** A larger window would take a fresh mapping of memory for each message, whose page faults cost more than the compression. */
+const params = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_windowLog]: 15 };
+
 /** Joins and compresses parts. Their labels are ten times the size of their values, and often travel between zones. */
-export async function compressParts(
+export function compressParts(
   parts: readonly { readonly pieces: readonly Uint8Array[]; readonly bytes: number }[],
-): Promise<Uint8Array> {
+): Uint8Array {
   const joined = buffers.take(parts.reduce((sum, { bytes }) => sum + bytes, 0));
   let size = 0;
   for (const { pieces } of parts)
@@ -32,13 +33,7 @@ export async function compressParts(
       joined.set(piece, size);
       size += piece.length;
     }
-  // With room for the usual result, the thread pool is called once.
-  const options = {
-    params: { [constants.ZSTD_c_compressionLevel]: 1 },
-    pledgedSrcSize: size,
-    chunkSize: 1_024 + (size >> 2),
-  };
-  const compressed = await compress(joined.subarray(0, size), options);
+  const compressed = zstdCompressSync(joined.subarray(0, size), { params, pledgedSrcSize: size });
   buffers.give(joined);
   return compressed;
 }

@@ -19,7 +19,7 @@ export interface SplitRequest {
 }
 
 /** A forwarded part ends at this size, which is a few milliseconds of work. A series of version 2 takes a third of the bytes. */
-const partBytesMax = { 1: 524_288, 2: 131_072 } as const;
+const partBytesMax = { 1: 245_760, 2: 131_072 } as const;
 /** A larger series is history, of which the labels are a small part. */
 const seriesBytesMax = 65_536;
 /** Each part of version 2 repeats all symbols, so it must not have too many. */
