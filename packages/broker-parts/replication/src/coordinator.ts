@@ -3,12 +3,13 @@ import type { Fragment, WriteFate } from "@mon/store";
 import { payloadBytesOf, withStoredValues } from "@mon/store/internal";
 import { callWithin } from "./call.ts";
 import { ReplicationError } from "./errors.ts";
+import { FullMembers } from "./full-members.ts";
 import { JoinedWrites } from "./joined-writes.ts";
 import type { PeersById } from "./peer.ts";
 import { PeerBudgets } from "./peer-budget.ts";
 import type { RingView } from "./ring-view.ts";
 import { Tally } from "./tally.ts";
-import type { WriteTargets } from "./topology.ts";
+import type { Placement, WriteTargets } from "./topology.ts";
 
 export interface CoordinatorDeps {
   readonly book: RingView;
@@ -45,6 +46,14 @@ export interface CoordinatorOptions {
   readonly retryDelayMs?: number;
 }
 
+/** A fragment on its way to one member. */
+interface Part {
+  readonly fragment: Fragment;
+  readonly tally: Tally;
+  /** The members that get what this member has admitted, once it has replied. */
+  readonly followerIds?: readonly string[];
+}
+
 /** How often a writer checks whether a member that it waits for is overdue, in milliseconds. */
 const checkMs = 100;
 
@@ -59,6 +68,9 @@ const noTargets = { nodeIds: [""], quorum: 1 };
  * All acknowledgements of a round must be from one epoch. The round is repeated if a peer has a newer epoch (R22), or without a
  * member that is unavailable, or that has stalled and can be replaced. A fragment with too few live members waits for the next
  * heartbeats, and then fails with a retryable result.
+ *
+ * An owner whose memory is full gets a fragment first, and the other members get only the samples that it has admitted. Each would
+ * otherwise fill its memory with other series, of which few have all their copies, and repair would then give every owner all of them.
  */
 export class Coordinator {
   readonly #deps: CoordinatorDeps;
@@ -68,6 +80,7 @@ export class Coordinator {
   readonly #retryDelayMs: number;
   readonly #budgets: PeerBudgets;
   readonly #writes: JoinedWrites;
+  readonly #full: FullMembers;
   /** The time since which there have been fewer live members than copies, or undefined while there are enough. */
   #shortSinceMs: number | undefined;
 
@@ -77,6 +90,7 @@ export class Coordinator {
       (nodeId, request) => deps.peers(nodeId).write(request),
       deps.gather ?? (async () => {}),
     );
+    this.#full = new FullMembers(deps.clock);
     this.#timeoutMs = options.timeoutMs ?? 5_000;
     this.#roundsMax = options.roundsMax ?? 3;
     this.#gatherMs = options.gatherMs ?? 600;
@@ -151,33 +165,43 @@ export class Coordinator {
   #round(fragments: readonly Fragment[], absent: Set<string>): Promise<readonly Tally[]> {
     const { topology } = this.#deps.book;
     const tallies: Tally[] = [];
-    const byTarget = new Map<string, number[]>();
-    for (const [index, fragment] of fragments.entries()) {
+    const fullIds = this.#full.current();
+    const byTarget = new Map<string, Part[]>();
+    for (const fragment of fragments) {
       const targets = this.#targetsOf(fragment, absent);
-      tallies.push(new Tally(targets ?? [noTargets]));
+      const tally = new Tally(targets ?? [noTargets]);
+      tallies.push(tally);
       if (targets === undefined) {
         const where = topology.forWrites.zoneOf === undefined ? "" : " in two zones";
-        tallies[index]!.addAbsent("", this.#retry(`too few brokers answer to store it${where}`));
+        tally.addAbsent("", this.#retry(`too few brokers answer to store it${where}`));
+        continue;
       }
-      if (targets?.some(({ missing }) => missing > 0)) this.#deps.underReplicated?.(fragment);
-      for (const nodeId of new Set(targets?.flatMap(({ nodeIds }) => nodeIds))) {
-        const mine = byTarget.get(nodeId) ?? [];
-        byTarget.set(nodeId, mine);
-        mine.push(index);
-      }
+      if (targets.some(({ missing }) => missing > 0)) this.#deps.underReplicated?.(fragment);
+      const nodeIds = [...new Set(targets.flatMap((each) => each.nodeIds))];
+      const firstId = fullOwnerOf(fragment, nodeIds, fullIds, topology.forWrites);
+      if (firstId === undefined) addPart(byTarget, nodeIds, { fragment, tally });
+      else
+        addPart(byTarget, [firstId], {
+          fragment,
+          tally,
+          followerIds: nodeIds.filter((id) => id !== firstId),
+        });
     }
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       let isOver = false;
       const check = (): void => {
         if (isOver || !tallies.every(({ isDecided }) => isDecided)) return;
         isOver = true;
         resolve(tallies);
       };
-      for (const [target, indices] of byTarget) {
-        const parts = indices.map((index) => ({ fragment: fragments[index]!, tally: tallies[index]! }));
-        void this.#send(target, topology.epoch, parts, absent).then(check);
-      }
-      check();
+      const sendAll = (partsByTarget: ReadonlyMap<string, readonly Part[]>): void => {
+        for (const [target, parts] of partsByTarget)
+          this.#send(target, topology.epoch, parts, absent)
+            .then(() => sendAll(followingParts(parts)))
+            .catch(reject);
+        check();
+      };
+      sendAll(byTarget);
     });
   }
 
@@ -199,7 +223,7 @@ export class Coordinator {
   #reply<Reply>(
     target: string,
     call: () => Promise<Reply>,
-    parts: readonly { fragment: Fragment }[],
+    parts: readonly Part[],
     absent: ReadonlySet<string>,
   ): Promise<Reply> {
     const { clock, isOverdue, timedOut } = this.#deps;
@@ -223,12 +247,7 @@ export class Coordinator {
   }
 
   /** Sends a peer its fragments and tallies the results. An unavailable peer is added to `absent`. Never rejects. */
-  async #send(
-    target: string,
-    epoch: number,
-    parts: readonly { fragment: Fragment; tally: Tally }[],
-    absent: Set<string>,
-  ): Promise<void> {
+  async #send(target: string, epoch: number, parts: readonly Part[], absent: Set<string>): Promise<void> {
     const bytes = parts.reduce((sum, { fragment }) => sum + payloadBytesOf(fragment), 0);
     if (!this.#budgets.take(target, bytes)) {
       // The fragments are not redirected, because the load that overwhelms this member would soon overwhelm the next one.
@@ -242,6 +261,7 @@ export class Coordinator {
       const write = () => this.#writes.write(target, { epoch, fragments });
       const reply = await this.#reply(target, write, parts, absent);
       if (reply.status === "ok") {
+        this.#full.note(target, reply.value);
         const silent = this.#retry(`${target} did not answer for this report`);
         for (const [index, { tally }] of parts.entries()) tally.add(target, reply.value[index] ?? silent);
         return;
@@ -267,6 +287,39 @@ export class Coordinator {
 
   #retry(reason: string): Extract<WriteFate, { status: "retry" }> {
     return { status: "retry", reason, retryDelayMs: this.#retryDelayMs };
+  }
+}
+
+/**
+ * Returns the target that decides which series of a fragment are admitted, if one is full. The order of the owners is the same for all
+ * coordinators. A substitute never decides, because its lack of room must not keep samples from an owner.
+ */
+function fullOwnerOf(
+  { hostId, timestampMs }: Fragment,
+  targetIds: readonly string[],
+  fullIds: readonly string[],
+  placement: Placement,
+): string | undefined {
+  if (fullIds.length === 0) return undefined;
+  return placement.owners(hostId, timestampMs).find((id) => fullIds.includes(id) && targetIds.includes(id));
+}
+
+/** Returns, by member, what is to be sent after a member has replied to some parts, or has failed. */
+function followingParts(parts: readonly Part[]): Map<string, Part[]> {
+  const byTarget = new Map<string, Part[]>();
+  for (const { fragment: whole, tally, followerIds } of parts) {
+    if (followerIds === undefined || followerIds.length === 0) continue;
+    const fragment = tally.narrow(whole);
+    if (fragment !== undefined) addPart(byTarget, followerIds, { fragment, tally });
+  }
+  return byTarget;
+}
+
+function addPart(byTarget: Map<string, Part[]>, nodeIds: readonly string[], part: Part): void {
+  for (const nodeId of nodeIds) {
+    const parts = byTarget.get(nodeId);
+    if (parts === undefined) byTarget.set(nodeId, [part]);
+    else parts.push(part);
   }
 }
 

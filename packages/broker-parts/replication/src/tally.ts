@@ -1,5 +1,5 @@
-import type { Durability, WriteFate } from "@mon/store";
-import type { ValueConflict } from "@mon/store/internal";
+import type { Durability, Fragment, WriteFate } from "@mon/store";
+import { type ValueConflict, withoutSamples } from "@mon/store/internal";
 import { judgeConflicts } from "./conflicting-copies.ts";
 import { spansZones, type WriteTargets } from "./topology.ts";
 
@@ -17,6 +17,8 @@ export class Tally {
   #rejected: Extract<WriteFate, { status: "rejected" }> | undefined;
   #retry: Extract<WriteFate, { status: "retry" }> | undefined;
   #mayRepeat = false;
+  /** The ascending indexes of the samples that {@link narrow} has left out. */
+  #omitted: readonly number[] | undefined;
 
   /** @param targets - one entry for each ring; the fragment needs a quorum in all of them */
   constructor(targets: readonly Pick<WriteTargets, "nodeIds" | "quorum" | "zoneOf">[]) {
@@ -29,7 +31,8 @@ export class Tally {
   }
 
   /** Counts the reply of a member. */
-  add(nodeId: string, fate: WriteFate): void {
+  add(nodeId: string, reply: WriteFate): void {
+    const fate = this.#omitted === undefined ? reply : widened(reply, this.#omitted);
     for (const ring of this.#rings) {
       if (!ring.possible.includes(nodeId)) continue;
       if (fate.status === "stored") ring.stored.push(nodeId);
@@ -60,13 +63,27 @@ export class Tally {
     this.#mayRepeat = true;
   }
 
+  /**
+   * Returns what the other members get after the first has replied: the samples that it has not refused. Their replies must then refer
+   * to that fragment.
+   *
+   * @returns undefined if the fragment cannot be stored in this round, which decides the result
+   */
+  narrow(fragment: Fragment): Fragment | undefined {
+    if (this.#rejected?.refusedSamples !== undefined) for (const ring of this.#rings) ring.possible = [];
+    if (this.#hasFailed) return undefined;
+    if (this.#refused.size === 0) return fragment;
+    this.#omitted = ascending(this.#refused);
+    return { ...withoutSamples(fragment, this.#omitted), conflictCheck: fragment.conflictCheck };
+  }
+
   /** Whether no further reply can change the result. A conflict needs all replies, because any member may have stored the value. */
   get isDecided(): boolean {
     if (this.#isStored)
       return (
         !this.#hasConflicts || this.#rings.every(({ stored, possible }) => stored.length === possible.length)
       );
-    return this.#rings.some((ring) => !isQuorum(ring.possible, ring));
+    return this.#hasFailed;
   }
 
   /** Whether the fragment is not stored, but an immediate retry might succeed. */
@@ -82,7 +99,7 @@ export class Tally {
   /** The result, valid once `isDecided`. `copies` counts the copies in the first ring of the targets. */
   get fate(): WriteFate {
     if (!this.#isStored) return this.#retry ?? this.#rejected!;
-    const refusedSamples = [...this.#refused].sort((a, b) => a - b);
+    const refusedSamples = ascending(this.#refused);
     const conflicts = this.#hasConflicts ? judgeConflicts(this.#conflicts).conflicts : none;
     return {
       status: "stored",
@@ -92,6 +109,10 @@ export class Tally {
       ...(this.#memoryReason === undefined ? {} : { memoryReason: this.#memoryReason }),
       ...(conflicts.length > 0 ? { conflicts } : {}),
     };
+  }
+
+  get #hasFailed(): boolean {
+    return this.#rings.some((ring) => !isQuorum(ring.possible, ring));
   }
 
   get #isStored(): boolean {
@@ -109,6 +130,31 @@ interface RingTally extends Pick<WriteTargets, "quorum" | "zoneOf"> {
 
 function isQuorum(nodeIds: readonly string[], { quorum, zoneOf }: RingTally): boolean {
   return nodeIds.length >= quorum && (zoneOf === undefined || spansZones(nodeIds, zoneOf));
+}
+
+/** Converts the result for a fragment without some samples into the result for the whole fragment, in which those are refused. */
+function widened(fate: WriteFate, omitted: readonly number[]): WriteFate {
+  if (fate.status === "retry") return fate;
+  const skipped = new Set(omitted);
+  const places: number[] = [];
+  const placeOf = (index: number): number => {
+    for (let place = (places.at(-1) ?? -1) + 1; places.length <= index; place++)
+      if (!skipped.has(place)) places.push(place);
+    return places[index]!;
+  };
+  const refused = fate.refusedSamples && {
+    refusedSamples: ascending([...omitted, ...fate.refusedSamples.map(placeOf)]),
+  };
+  if (fate.status === "rejected" || fate.conflicts === undefined) return { ...fate, ...refused };
+  return {
+    ...fate,
+    ...refused,
+    conflicts: fate.conflicts.map((one) => ({ ...one, index: placeOf(one.index) })),
+  };
+}
+
+function ascending(indexes: Iterable<number>): number[] {
+  return [...indexes].sort((a, b) => a - b);
 }
 
 const strength = ["queued", "memory", "process", "fsync"] as const satisfies Durability[];
