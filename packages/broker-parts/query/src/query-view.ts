@@ -77,7 +77,9 @@ export interface QuerySource {
 /** The data source of one broker's share of a query. */
 export interface OpenedShare {
   /** It is complete only for the hosts of the share. */
-  readonly view: QueryView | (Querier & { readonly missing: ReadonlySet<string> });
+  readonly view:
+    | QueryView
+    | (Querier & Pick<QueryShortcuts, "targets"> & { readonly missing: ReadonlySet<string> });
   /** Throws if the view may have lost samples since the share was assigned. Call it after reading. */
   readonly assertCurrent?: () => void;
 }

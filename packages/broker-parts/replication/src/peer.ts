@@ -20,7 +20,7 @@ export interface PeerScanRequest extends OfEpoch {
   readonly selector: Omit<SampleSelector, "reduction" | "omits">;
   /** If set, the reply holds the digests of blocks, and only one owner of a block sends its samples. */
   readonly digests?: DigestRequest | undefined;
-  /** Allows the member to report a host as {@link PeerRuns.largeHost} instead of sending more than this many of its samples. */
+  /** Allows the member to report a host as {@link PeerRuns.largeHost} instead of sending more than this many of its samples, or too many series. */
   readonly hostSamplesMax?: number | undefined;
 }
 

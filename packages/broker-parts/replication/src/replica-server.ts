@@ -54,6 +54,8 @@ export interface ReplicaServerOptions {
   readonly catchUpMs?: number;
   /** Maximum requests that wait for this broker to catch up. Further ones are refused. Default 1,024. */
   readonly waitersMax?: number;
+  /** The limit on the memory of all queries. A host with too many series for it is scanned in shards. By default there is none. */
+  readonly queryBytesMax?: number | undefined;
 }
 
 /** A reply about partitions is cut off after this many milliseconds, because a caller that timed out would have to start over. */
@@ -80,6 +82,7 @@ export class ReplicaServer implements Peer, ReadPeer {
   readonly #priority: QueryPriority;
   readonly #catchUpMs: number;
   readonly #waitersMax: number;
+  readonly #queryBytesMax: number | undefined;
   #waiters = 0;
   #isServing = false;
 
@@ -95,6 +98,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     this.#priority = new QueryPriority(deps.clock);
     this.#catchUpMs = options.catchUpMs ?? 2_000;
     this.#waitersMax = options.waitersMax ?? 1_024;
+    this.#queryBytesMax = options.queryBytesMax;
   }
 
   get isServing(): boolean {
@@ -154,7 +158,8 @@ export class ReplicaServer implements Peer, ReadPeer {
     const memory = selector.memory ?? own;
     // The digest of a block needs each series whole.
     const selected = this.#store.select({ ...selector, memory, splitsHosts: true, openSeriesMax: undefined });
-    for await (const batch of scanBatches(selected, request, this.#book.topology.inForce, memory)) {
+    const { inForce } = this.#book.topology;
+    for await (const batch of scanBatches(selected, request, inForce, memory, this.#queryBytesMax)) {
       // Under a newer epoch, copies may have been handed over and removed before they were read.
       if (this.#book.epoch !== epoch) {
         yield this.#wrongEpoch();

@@ -184,16 +184,19 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     });
     const foreign = new ForeignPartitions(nodeId, store);
     const reads = meteredReads(store, deps.openAccount);
-    const server = new ReplicaServer({
-      openAccount: deps.openAccount,
-      foreign,
-      store,
-      book,
-      clock,
-      breathe: nextTurn,
-      nextQueryTurn,
-      lostData: () => [...this.#lostData(), ...deps.losses.ledger.ofFormerStores],
-    });
+    const server = new ReplicaServer(
+      {
+        openAccount: deps.openAccount,
+        foreign,
+        store,
+        book,
+        clock,
+        breathe: nextTurn,
+        nextQueryTurn,
+        lostData: () => [...this.#lostData(), ...deps.losses.ledger.ofFormerStores],
+      },
+      { queryBytesMax: deps.queryBytesMax },
+    );
     this.#server = server;
     this.receiver = {
       server,

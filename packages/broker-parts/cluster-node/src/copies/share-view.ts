@@ -19,6 +19,7 @@ export function shareView(
   return {
     missing: all.missing,
     series: (selector) => all.series(selector),
+    targets: (selector) => all.targets(selector),
     select: (selector) => selectCompleted(copies, differing, selector, () => nextQueryTurn(selector.signal)),
   };
 }

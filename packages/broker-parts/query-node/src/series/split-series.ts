@@ -10,7 +10,7 @@ const seriesPerTurn = 10_000;
 
 /** Like {@link findSharedInstances}, without listing series. It may find further values. @returns undefined if the store cannot */
 export async function sharedInstancesOfTargets(
-  view: SeriesLister & QueryShortcuts,
+  view: Pick<QueryShortcuts, "targets">,
   selectors: readonly SeriesSelector[],
   hold?: (bytes: number) => void,
 ): Promise<SharedInstances | undefined> {

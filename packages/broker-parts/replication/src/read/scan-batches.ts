@@ -8,19 +8,31 @@ import { BlockDigester } from "./block-digests.ts";
 const batchSize = { readMax: 262_144, sentMax: 49_152, perSeries: 32 } as const;
 /** Each shard searches all series of its host again, so it must hold at least this many samples for each of them. */
 const shardSamplesPerSeries = 256;
+/**
+ * A shard has one series for each of this many bytes of the memory for queries. A reader needs about 2 KB for all copies of a series, and
+ * the heap of a full broker has room for only a part of that memory.
+ */
+const queryBytesPerShardSeries = 8_192;
 /** The approximate memory of a run with its series, without its samples. */
 const runBytes = 300;
 
 /**
  * Groups what a member has selected into the batches of a scan, of which there is at least one. A batch has whole hosts. While a large
  * host is being read, empty batches show the reader that the member is alive.
+ *
+ * @param queryBytesMax - the limit on the memory of all queries, which limits the series of a shard
  */
 export async function* scanBatches(
   selected: AsyncIterable<HostRuns>,
-  { digests, hostSamplesMax = Number.POSITIVE_INFINITY }: PeerScanRequest,
+  { digests, hostSamplesMax }: PeerScanRequest,
   placement: Placement,
   memory?: MemoryAccount,
+  queryBytesMax: number = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<PeerRuns> {
+  const shardMax =
+    hostSamplesMax === undefined
+      ? undefined
+      : { samples: hostSamplesMax, series: Math.ceil(queryBytesMax / queryBytesPerShardSeries) };
   using held = new HeldMemory(memory);
   /** Only the largest host is charged, because a batch with several hosts is small. */
   let paidRuns = 0;
@@ -40,7 +52,7 @@ export async function* scanBatches(
       yield batch.take();
       if (host === undefined) picker.reuseMemory();
     }
-    host ??= new OpenHost(result.hostId, hostSamplesMax, digester && []);
+    host ??= new OpenHost(result.hostId, shardMax, digester && []);
     batch.read += sizeOf(result.runs);
     host.add(digester?.digest(result, host.digests).runs ?? result.runs);
     const runs = host.runs?.length ?? 0;
@@ -62,25 +74,33 @@ function omitsFor({ nodeId, readerId, absentIds = [] }: DigestRequest, placement
   };
 }
 
-/** Collects what is sent of a host. Above the limit, it drops the samples and only counts them. */
+interface ShardSize {
+  readonly samples: number;
+  readonly series: number;
+}
+
+/** Collects what is sent of a host. Above the size of a shard, it drops the samples and only counts them. */
 class OpenHost {
   readonly hostId: string;
   readonly digests: number[] | undefined;
   /** Undefined once the host is too large. */
   runs: SeriesRun[] | undefined = [];
-  readonly #samplesMax: number;
+  readonly #shardMax: ShardSize | undefined;
   #samples = 0;
   #series = 0;
 
-  constructor(hostId: string, samplesMax: number, digests: number[] | undefined) {
+  /** @param shardMax - undefined if the reader needs the host whole */
+  constructor(hostId: string, shardMax: ShardSize | undefined, digests: number[] | undefined) {
     this.hostId = hostId;
-    this.#samplesMax = samplesMax;
+    this.#shardMax = shardMax;
     this.digests = digests;
   }
 
   get shards(): number {
-    const shardSamples = Math.max(this.#samplesMax, shardSamplesPerSeries * this.#series);
-    return Math.min(this.#series, Math.ceil(this.#samples / shardSamples));
+    if (this.#shardMax === undefined) return 1;
+    const shardSamples = Math.max(this.#shardMax.samples, shardSamplesPerSeries * this.#series);
+    const shards = Math.max(this.#samples / shardSamples, this.#series / this.#shardMax.series);
+    return Math.min(this.#series, Math.ceil(shards));
   }
 
   add(runs: readonly SeriesRun[]): void {

@@ -36,6 +36,12 @@ export interface UnionReaderOptions {
   };
 }
 
+/** A result of a scan. */
+export interface UnionRuns extends HostRuns {
+  /** Announces that a host is read in this many shards. The result has no runs, and no shard has been read yet. */
+  readonly shards?: number | undefined;
+}
+
 /** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
 const instantMsMax = 8.64e15;
 
@@ -87,7 +93,7 @@ export class UnionReader {
     selector: SampleSelector,
     complain: Complain,
     breathe: () => Promise<void>,
-  ): AsyncGenerator<HostRuns> {
+  ): AsyncGenerator<UnionRuns> {
     const startMs = Math.ceil(Math.max(selector.range.startMs, this.#options.keptFromMs(), -instantMsMax));
     const endMs = Math.floor(Math.min(selector.range.endMs, instantMsMax));
     if (!(startMs <= endMs) || selector.hostIds?.length === 0) return;
@@ -122,7 +128,7 @@ export class UnionReader {
     selector: SampleSelector,
     context: ScanContext,
     division?: CopyDivision,
-  ): AsyncGenerator<HostRuns> {
+  ): AsyncGenerator<UnionRuns> {
     const { complain, failures } = context;
     const joiner = new CopyJoiner(context.breathe);
     using held = new HeldMemory(context.memory);
@@ -186,7 +192,7 @@ export class UnionReader {
         const targets = lastHostId === "" ? round.targets() : undefined;
         lastHostId = hostId;
         if (shards > 0) {
-          if (targets !== undefined) yield { hostId, runs: [], missing: [], targets };
+          yield { hostId, runs: [], missing: [], targets, shards };
           yield* this.#readShards({ ...selector, hostIds: [hostId] }, shards, context);
           continue;
         }

@@ -2,7 +2,6 @@ import { nextQueryTurn } from "@mon/base/node";
 import { blockMs, type HostRuns, type SampleSelector, type SeriesRun, type TimeRange } from "@mon/store";
 import { HeldMemory, isInSubset, selectByTime } from "@mon/store/internal";
 import type { Segment } from "../segments/segment-list.ts";
-import { seriesOf } from "../segments/series-parts.ts";
 import type { FoundHost } from "./findings.ts";
 import { byHistogram } from "./histogram-order.ts";
 import { batchMax, type WantedHost } from "./read-batches.ts";
@@ -127,13 +126,8 @@ function splitRange({ startMs, endMs }: TimeRange, segments: readonly Segment[])
 }
 
 function* wantedHosts(search: Search, { subset, memory }: SampleSelector): Generator<WantedHost> {
-  const wantedOf = (host: FoundHost): FoundSeries[] => {
-    const all = search.seriesOf(host);
-    if (subset === undefined) return all;
-    return all.filter(({ shape, target, kind }) =>
-      isInSubset(subset, host.hostId, seriesOf(shape, target, kind)),
-    );
-  };
+  const wantedOf = (host: FoundHost): FoundSeries[] =>
+    search.seriesOf(host, subset && ((series) => isInSubset(subset, host.hostId, series)));
   using held = new HeldMemory(memory);
   for (const host of search.hosts()) {
     const series = (): readonly FoundSeries[] => inReadOrder(wantedOf(host));

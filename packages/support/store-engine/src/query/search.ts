@@ -1,11 +1,11 @@
-import type { Kind, SeriesSelector, TimeRange } from "@mon/store";
+import type { Kind, Series, SeriesSelector, TimeRange } from "@mon/store";
 import { type SeriesTarget, separateTargetsMax } from "@mon/store/internal";
 import type { HeadHosts, HostInHead } from "../head/entries.ts";
 import type { HeadPart } from "../head/head-index.ts";
 import type { HeadRequest } from "../head/head-selector.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import type { SeriesPart, Shape } from "../segments/series-parts.ts";
-import { targetLabels } from "../segments/series-parts.ts";
+import { seriesOf, targetLabels } from "../segments/series-parts.ts";
 import { quoted, valueHashOf } from "../segments/target-keys.ts";
 import { Findings, type FoundHost } from "./findings.ts";
 import type { FoundExtent } from "./found-extents.ts";
@@ -119,31 +119,33 @@ export class Search {
     return this.#found.extents.storedBytesOf(extent);
   }
 
-  /** Groups what was found of a host by series. */
-  seriesOf(foundHost: FoundHost): FoundSeries[] {
+  /** Groups what was found of a host by series. @param isWanted - leaves out series, for which no objects are then kept */
+  seriesOf(foundHost: FoundHost, isWanted?: (series: Series) => boolean): FoundSeries[] {
     const { heads } = foundHost;
     const all: FoundSeries[] = [];
     // Most searches find one series of a host, which needs no map.
     let found: Map<number, FoundSeries> | undefined;
+    const unwanted = isWanted && new Set<number>();
     let firstKey = 0;
     let firstTarget = -1;
-    const seriesAt = (shape: number, target: number, kind: Kind): FoundSeries => {
+    const seriesAt = (shape: number, target: number, kind: Kind): FoundSeries | undefined => {
       if (firstTarget < 0) firstTarget = target;
       // Most hosts have one target, and their keys are then small integers, which a map finds much faster than other numbers.
       const key = (target - firstTarget) * 2 ** 26 + shape;
       let series = all.length > 0 && key === firstKey ? all[0] : found?.get(key);
       if (series === undefined) {
+        if (unwanted?.has(key)) return undefined;
+        const ownShape = this.#found.shapes.at(shape);
+        const ownTarget = this.#found.targets.at(target);
+        if (isWanted?.(seriesOf(ownShape, ownTarget, kind)) === false) {
+          unwanted?.add(key);
+          return undefined;
+        }
         if (all.length === this.#paidSeries) {
           this.#hold?.(seriesPerPayment * foundSeriesBytes);
           this.#paidSeries += seriesPerPayment;
         }
-        series = {
-          shape: this.#found.shapes.at(shape),
-          target: this.#found.targets.at(target),
-          kind,
-          extents: [],
-          heads: [],
-        };
+        series = { shape: ownShape, target: ownTarget, kind, extents: [], heads: [] };
         if (all.push(series) === 1) firstKey = key;
         else found = (found ?? new Map()).set(key, series);
       } else if (kind < series.kind) series.kind = kind;
@@ -151,6 +153,7 @@ export class Search {
     };
     for (const extent of this.extentsOf(foundHost)) {
       const one = seriesAt(extent.shape, extent.target, extent.kind);
+      if (one === undefined) continue;
       // The first `push` would reserve 17 elements.
       if (one.extents.length === 0) one.extents = [extent];
       else one.extents.push(extent);
@@ -161,6 +164,7 @@ export class Search {
       for (let i = 0; i < series.length; i++) {
         if (kinds[i] === undefined) continue;
         const one = seriesAt(series[i]!.shape, series[i]!.target, kinds[i]!);
+        if (one === undefined) continue;
         // Most series are in one generation.
         if (one.heads.length === 0) one.heads = [head, i];
         else one.heads.push(head, i);
