@@ -1,4 +1,4 @@
-import { oldGenerationUse } from "@mon/base/node";
+import { oldGenerationPressure, oldGenerationUse } from "@mon/base/node";
 import { heapUseMax } from "@mon/query-node";
 import { alignedInterval, memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
 import { beginReturningCollection } from "./garbage-collection.ts";
@@ -64,7 +64,10 @@ let limitBytes: number | undefined;
 /** Returns the used share of the heap, or its equivalent if the whole process is closer to its limit. */
 export function memoryUse(): number {
   limitBytes ??= memoryLimitBytes();
-  return Math.max(oldGenerationUse(), (heapUseMax * privateMemoryBytes()) / (queriesShareMax * limitBytes));
+  return Math.max(
+    oldGenerationPressure(),
+    (heapUseMax * privateMemoryBytes()) / (queriesShareMax * limitBytes),
+  );
 }
 
 /** Checks the memory of this process regularly, and starts a collection when it is under pressure. */

@@ -2,7 +2,7 @@ import { ApiError } from "../api-error.ts";
 
 /**
  * Above this share of the heap, queries are ended. Hosts and queries can reach their limits together, and the heap has no room for both.
- * The charges of a query are also only estimates. V8 collects when garbage fills half of the free heap, so 70 % is live by then.
+ * The charges of a query are also only estimates. The use is that of `oldGenerationPressure`, so about 70 % is live by then.
  */
 export const heapUseMax = 0.85;
 /** Rules are ended only if ending the other queries has not helped. */

@@ -1,4 +1,4 @@
-import { oldGenerationUse } from "@mon/base/node";
+import { oldGenerationPressure } from "@mon/base/node";
 import { QueryError } from "@mon/query";
 import type { MemoryAccount } from "@mon/store/internal";
 import { ApiError } from "../api-error.ts";
@@ -47,7 +47,7 @@ export class QueryMeter implements MemoryAccount, Disposable {
   /** Without `counters`, it starts a new account. */
   constructor(
     { counters = new SharedArrayBuffer(24), ...rest }: Omit<MeterState, "counters"> & Partial<MeterState>,
-    heapUse: (furtherBytes: number) => number = oldGenerationUse,
+    heapUse: (furtherBytes: number) => number = oldGenerationPressure,
   ) {
     this.#heapUse = heapUse;
     this.state = { counters, ...rest };

@@ -1,4 +1,4 @@
-import { oldGenerationUse } from "@mon/base/node";
+import { oldGenerationPressure } from "@mon/base/node";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import type { PartBrokers } from "../parts/part-call.ts";
 import { QueryMeter, unitBytes } from "./query-meter.ts";
@@ -80,7 +80,7 @@ export class QueryRunner {
       waitForTrial: (signal) => this.#waitForTrial(call.text, signal),
       draining,
       memory: this.#memory(),
-      heapUse: this.#deps.heapUse ?? oldGenerationUse,
+      heapUse: this.#deps.heapUse ?? oldGenerationPressure,
       onEnd: (ended) => {
         if (this.running.delete(ended)) this.#deps.onEnd?.(ended);
       },
