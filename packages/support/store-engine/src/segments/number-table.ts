@@ -1,10 +1,12 @@
 const rowsMin = 8;
+/** From this size on, a table grows in small steps, and frees its old array at once. Those arrays would add up to four times its size. */
+const largeRows = 4_096;
 
 /** Rows of integers in one array that grows. It replaces an object for each of many hosts, which the garbage collector would have to copy. */
 export class NumberTable {
   size = 0;
   readonly #columns: number;
-  #cells: Int32Array = new Int32Array(0);
+  #cells: Int32Array<ArrayBuffer> = new Int32Array(0);
   readonly #hold: ((bytes: number) => void) | undefined;
 
   /** @param hold - called before the table grows */
@@ -32,8 +34,14 @@ export class NumberTable {
   }
 
   #grow(): void {
-    const rows = this.size < 4_096 ? Math.max(rowsMin, 4 * this.size) : this.size + (this.size >> 2);
+    const rows = this.size < largeRows ? Math.max(rowsMin, 4 * this.size) : this.size + (this.size >> 2);
     this.#hold?.(Int32Array.BYTES_PER_ELEMENT * this.#columns * (rows - this.size));
+    if (this.size >= largeRows) {
+      this.#cells = new Int32Array(
+        this.#cells.buffer.transferToFixedLength(Int32Array.BYTES_PER_ELEMENT * this.#columns * rows),
+      );
+      return;
+    }
     const larger = new Int32Array(this.#columns * rows);
     larger.set(this.#cells);
     this.#cells = larger;
