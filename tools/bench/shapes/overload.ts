@@ -64,7 +64,7 @@ async function main(cgroups: readonly string[]): Promise<void> {
   }
   console.log(
     markdownTable(
-      ["shape", "size", "samples sent", "acknowledged", "peak MiB", "restart, s", "result"],
+      ["shape", "size", "samples sent", "acknowledged", "peak MiB", "audit, s", "restart, s", "result"],
       rows,
     ),
   );
@@ -88,7 +88,9 @@ async function overload(name: CaseName, installed: string, cgroups: readonly str
   const time = Math.ceil((startMs + rounds * intervalMs) / 1_000);
   await sendRounds(requests, [destination], { first: 0, end: rounds, startMs, intervalMs });
   console.error(`the last refusal: ${destination.failures.at(-1)}`);
+  const sentMs = performance.now();
   const problems = await audit(shape, { url: brokers[0]!.http, destination }, time);
+  const auditSeconds = (performance.now() - sentMs) / 1_000;
   const peakMiB = Math.max(...brokers.map(({ program }) => memoryBytes(program.pid, "VmHWM"))) / 2 ** 20;
   for (const { program } of brokers) process.kill(program.pid, "SIGKILL");
   for (const { program } of brokers) await program[Symbol.asyncDispose]();
@@ -97,7 +99,15 @@ async function overload(name: CaseName, installed: string, cgroups: readonly str
   const restartSeconds = (performance.now() - killedMs) / 1_000;
   for (const problem of await audit(shape, { url: restarted!.http, destination }, time))
     problems.push(`after the restart, ${problem}`);
+  for (const problem of problems) console.error(problem);
   if (problems.length > 0) process.exitCode = 1;
-  const figures = [count, destination.sent, destination.acknowledged, peakMiB, restartSeconds].map(whole);
+  const figures = [
+    count,
+    destination.sent,
+    destination.acknowledged,
+    peakMiB,
+    auditSeconds,
+    restartSeconds,
+  ].map(whole);
   return [name, ...figures, problems.length === 0 ? "right" : `${problems.length} problems: ${problems[0]}`];
 }
