@@ -44,12 +44,12 @@ export interface Sample extends Series {
  */
 export function seriesKey(series: Pick<Series, "name" | "labels">): string {
   if (series.labels.length === 0) return named(series.name);
-  let key = `${named(series.name)}{`;
-  for (const [index, label] of series.labels.entries()) {
-    if (index > 0) key += ",";
-    key += `${named(label.name)}=${quoted(label.value)}`;
-  }
-  return `${key}}`;
+  const parts = [named(series.name)];
+  for (const { name, value } of series.labels)
+    parts.push(parts.length === 1 ? "{" : ",", named(name), "=", quoted(value));
+  parts.push("}");
+  // Concatenation would return a tree of its parts, which takes several times the memory for as long as a map keeps the key.
+  return parts.join("");
 }
 
 /** Whether a {@link seriesKey} has a name in quotes. */

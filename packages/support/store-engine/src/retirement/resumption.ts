@@ -30,6 +30,15 @@ export interface ResumptionDeps extends RetiredSearchDeps {
   readonly signal: AbortSignal;
 }
 
+/** The series of a host that a look-up searches for. A flush may check all series in memory, so those of the catalogue get no keys. */
+interface SoughtSeries {
+  readonly host: HostState;
+  readonly unchecked: readonly number[];
+  /** The numbers of the unchecked series, and the keys of the others, until they are found. */
+  readonly numbers: Set<number>;
+  readonly keys: Set<string>;
+}
+
 /** Look-ups for refused series take at most a fifth of the time, and there are at most 20 a second in the long run. */
 const lookUpLimits = { share: 0.2, burstMs: 2_000, taskMsMin: 10 } as const;
 /** The refused series that are remembered as not retired, in about 10 MiB. */
@@ -154,17 +163,15 @@ export class Resumption {
   /** Resumes those of some series, and of their hosts' unchecked series, that have retired. */
   async #lookUp(wanted: ReadonlyMap<HostState, readonly Series[]>): Promise<void> {
     const { catalogue, hosts, signal } = this.#deps;
-    const byHost = new Map<string, { host: HostState; unchecked: number[]; series: Map<string, Series> }>();
+    const byHost = new Map<string, SoughtSeries>();
+    const all: Series[] = [];
     for (const [host, given] of wanted) {
       const unchecked = [...(host.retired?.unchecked ?? [])];
-      const series = [...given, ...unchecked.map((number) => host.series.at(number))];
-      byHost.set(host.hostId, {
-        host,
-        unchecked,
-        series: new Map(series.map((one) => [seriesKey(one), one])),
-      });
+      const byKey = new Map(given.map((one) => [seriesKey(one), one]));
+      byHost.set(host.hostId, { host, unchecked, numbers: new Set(unchecked), keys: new Set(byKey.keys()) });
+      for (const one of byKey.values()) all.push(one);
+      for (const number of unchecked) all.push(host.series.at(number));
     }
-    const all = [...byHost.values()].flatMap(({ series }) => [...series.values()]);
     for (const matchers of selectorsFor(catalogue, all)) {
       for await (const batch of searchRetired(this.#deps, {
         hostIds: byHost.keys(),
@@ -172,11 +179,12 @@ export class Resumption {
         isNarrow: true,
         signal,
       })) {
-        const { host, series } = byHost.get(batch.hostId)!;
-        catalogue.resume(
-          host,
-          await batch.lastValues(batch.all.filter((one) => series.delete(seriesKey(one.series)))),
-        );
+        const { host, numbers, keys } = byHost.get(batch.hostId)!;
+        const found = batch.all.filter(({ series }) => {
+          const isGiven = keys.size > 0 && keys.delete(seriesKey(series));
+          return numbers.delete(catalogue.table.find(series)) || isGiven;
+        });
+        catalogue.resume(host, await batch.lastValues(found));
       }
     }
     for (const { host, unchecked } of byHost.values()) {
