@@ -1,14 +1,17 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { Kind } from "@mon/proto";
+import type { BrokerProcess } from "../../harness/broker-process.ts";
+import { writeBody } from "../../harness/write-body.ts";
 import type { ReportLedger } from "../redis/report-ledger.ts";
 import type { Brokers } from "./brokers.ts";
+import { adminToken } from "./chaos-broker.ts";
 
 export interface WorkloadOptions {
   readonly hosts: number;
   /** Reports of each host in a batch. */
   readonly burst: number;
-  /** The number of concurrent batches. Each lane has its own hosts. */
+  /** The number of concurrent batches. Each lane has its own hosts, and every third uses remote write. */
   readonly lanes: number;
   /** The first timestamp of each host. Later ones follow every `stepMs`. */
   readonly startMs: number;
@@ -57,6 +60,44 @@ const callTimeoutMs = 3_000;
 const paceMs = 30;
 /** The metric that all hosts report. */
 export const metricName = "chaos_value";
+
+/** Sends a batch. @throws {ConnectError} if the call fails */
+type Protocol = (
+  broker: BrokerProcess,
+  batch: readonly Sent[],
+) => Promise<{
+  readonly rejections: readonly { readonly message: string }[];
+  readonly refusals: readonly { readonly reportIndex: number; readonly message: string }[];
+}>;
+
+const push: Protocol = async ({ monitor }, batch) => {
+  const reports = batch.map(({ hostId, timestampMs, value }) => ({
+    hostId,
+    timestampMs: BigInt(timestampMs),
+    samples: [{ name: metricName, value, kind: Kind.GAUGE }],
+  }));
+  return (await monitor.push({ reports }, { timeoutMs: callTimeoutMs })).outcome!;
+};
+
+/** With this label, a batch of eight series is large enough to be forwarded to its owners. */
+const padding = "x".repeat(512);
+
+const remoteWrite: Protocol = async ({ httpUrl }, batch) => {
+  const series = batch.map(({ hostId, timestampMs, value }) => ({
+    labels: { __name__: metricName, instance: hostId, padding },
+    samples: [[timestampMs, value] as const],
+  }));
+  const response = await fetch(`${httpUrl}/api/v1/write`, {
+    method: "POST",
+    headers: { authorization: `Bearer ${adminToken}` },
+    body: writeBody(series) as Buffer<ArrayBuffer>,
+    signal: AbortSignal.timeout(callTimeoutMs),
+  }).catch((error: unknown) => Promise.reject(new ConnectError(String(error), Code.Unavailable)));
+  const message = (await response.text().catch(String)).trim();
+  if (response.status === 503)
+    return { rejections: [], refusals: batch.map((_, reportIndex) => ({ reportIndex, message })) };
+  return { rejections: response.ok ? [] : [{ message: `${response.status}: ${message}` }], refusals: [] };
+};
 
 /** Hosts that send reports to random brokers, and retry those that are not stored, until they are stopped. */
 export class Workload {
@@ -109,7 +150,7 @@ export class Workload {
     while (!this.#isStopped) {
       let batch = this.#batch(lane);
       while (batch.length > 0) {
-        batch = await this.#send(batch, performance.now());
+        batch = await this.#send(lane % 3 === 2 ? remoteWrite : push, batch, performance.now());
         if (batch.length > 0) {
           if (this.#isStopped) return;
           await delay(50);
@@ -136,26 +177,17 @@ export class Workload {
   }
 
   /** @returns the reports that must be sent again */
-  async #send(batch: readonly Sent[], begunMs: number): Promise<readonly Sent[]> {
+  async #send(protocol: Protocol, batch: readonly Sent[], begunMs: number): Promise<readonly Sent[]> {
     const all = [...this.#brokers.running.values()];
     const broker = all[Math.floor(this.#options.random() * all.length)];
     if (broker === undefined) return batch;
     this.counts.sent += batch.length;
     try {
-      const { outcome } = await broker.monitor.push(
-        {
-          reports: batch.map(({ hostId, timestampMs, value }) => ({
-            hostId,
-            timestampMs: BigInt(timestampMs),
-            samples: [{ name: metricName, value, kind: Kind.GAUGE }],
-          })),
-        },
-        { timeoutMs: callTimeoutMs },
-      );
-      for (const { message } of outcome!.rejections) this.#options.alarm(`rejected: ${message}`);
-      const refused = new Set(outcome!.refusals.map(({ reportIndex }) => reportIndex));
+      const { rejections, refusals } = await protocol(broker, batch);
+      for (const { message } of rejections) this.#options.alarm(`rejected: ${message}`);
+      const refused = new Set(refusals.map(({ reportIndex }) => reportIndex));
       this.counts.refused += refused.size;
-      for (const { message } of outcome!.refusals) this.#noteReason(message, 1);
+      for (const { message } of refusals) this.#noteReason(message, 1);
       for (const [i, { host, hostId, timestampMs }] of batch.entries()) {
         if (refused.has(i)) continue;
         this.#ledger.acknowledge(hostId, timestampMs, begunMs);
