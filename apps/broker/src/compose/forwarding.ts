@@ -38,7 +38,8 @@ export function composeForwarding(
     }),
     describe: ingestion.descriptions.describe,
     samplesMax: ingestion.samplesMax,
-    isFit: () =>
+    isFit: (epoch) =>
+ epoch >= member.lastDeleteEpochOf(cluster.state) &&
       peers.takesReports(nodeId) && health.refusal() === undefined && (replication?.refusedShare ?? 0) === 0,
   });
   return {

@@ -59,3 +59,4 @@ export { defaultRules, type IntakeRules, matchesGlob } from "./rules.ts";
 export type { SlotReport } from "./slots/slot-report.ts";
 export { storedOf } from "./stored-fragments.ts";
 export type { TimeJudge } from "./time-judge.ts";
+export { forwardedEpochOf } from "./forwarded-epochs.ts";

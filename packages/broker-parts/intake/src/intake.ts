@@ -18,6 +18,7 @@ import type { SampleTable } from "./columns/sample-table.ts";
 import { submitTables } from "./columns/submit-tables.ts";
 import { countHistograms, countOutcome, createCounters, type IntakeCounters } from "./counters.ts";
 import { Deduplicator, hashOf, type RepeatKey, repeatKeyOf } from "./deduplicator.ts";
+import { noteForwarded } from "./forwarded-epochs.ts";
 import { FragmentWrite } from "./fragment-write.ts";
 import { guardedWrite } from "./guarded-write.ts";
 import type { HistogramOutcome, HistogramSeries } from "./histograms/histogram-series.ts";
@@ -427,6 +428,7 @@ export class Intake {
     if (conflictCheck !== undefined)
       for (let i = 0; i < batch.fragments.length; i++)
         batch.fragments[i] = withConflictCheck(batch.fragments[i]!, conflictCheck);
+    if (options.forwardedEpoch !== undefined) noteForwarded(batch.fragments, options.forwardedEpoch);
     (isHistory ? this.#deps.receivedHistory : this.#deps.received)?.(batch.fragments, sender?.link);
     this.#instances?.noteHosts(batch.fragments);
     this.#deps.collisions?.addRejections(batch.rejections);

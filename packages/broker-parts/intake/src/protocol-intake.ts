@@ -32,6 +32,8 @@ export interface SubmitOptions {
   readonly mayQueue?: boolean | undefined;
   /** Judges the timestamps of this sender. The default is that of the protocol. */
   readonly judge?: TimeJudge | undefined;
+  /** Set if another broker has forwarded the batch: the epoch of its ring at that time. */
+  readonly forwardedEpoch?: number | undefined;
   /** The name under which the log records what is refused, rejected or marked. */
   readonly sender?: CheckedSender | undefined;
 }

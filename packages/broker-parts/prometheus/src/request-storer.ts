@@ -28,6 +28,8 @@ export interface WriteSender {
   readonly fallbackHost: string;
   /** Two replicas of an HA pair may both store a timestamp, each with its own value. */
   readonly isReplica: boolean;
+  /** Set if another broker has forwarded the request: the epoch of its ring. */
+  readonly forwardedEpoch?: number;
 }
 
 /** Submits the samples of decompressed write requests to this broker's intake. */
@@ -81,7 +83,7 @@ export class RequestStorer {
 
   async #submit(
     part: RequestPart,
-    { address, link, mayReportFor, isReplica }: WriteSender,
+    { address, link, mayReportFor, isReplica, forwardedEpoch }: WriteSender,
     result: WriteResult,
   ): Promise<void> {
     const { intake } = this.#deps;
@@ -91,7 +93,7 @@ export class RequestStorer {
       link,
       conflictCheck: isReplica ? undefined : ("bounded" as const),
     };
-    const options = { mayReportFor, sender };
+    const options = { mayReportFor, sender, forwardedEpoch };
     if ("histograms" in part) {
       const { stored, rejections, refusal } = await intake.submitHistograms(part.histograms, options);
       if (refusal === undefined) result.histograms.add(stored, rejections.length, rejections);

@@ -69,7 +69,7 @@ async function writeToCluster(
       const { fault, receive } = brokers.get(nodeId)!;
       if (fault === "lost request") return undefined;
       if (fault === "overload") return { overload: "no room" };
-      const sent = await receive([Buffer.concat(part.pieces)], [create(SeriesSenderSchema, part.sender)]);
+      const sent = await receive([Buffer.concat(part.pieces)], [create(SeriesSenderSchema, part.sender)], 1);
       const schema = ForwardSeriesResponseSchema;
       const { samplesStored, exceptions } = fromBinary(schema, toBinary(schema, create(schema, sent)));
       return fault === "lost reply"

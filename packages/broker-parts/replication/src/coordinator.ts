@@ -8,6 +8,7 @@ import { JoinedWrites } from "./joined-writes.ts";
 import type { PeersById } from "./peer.ts";
 import { PeerBudgets } from "./peer-budget.ts";
 import type { RingView } from "./ring-view.ts";
+import { lastDeleteEpochOf } from "./rings.ts";
 import { Tally } from "./tally.ts";
 import type { Placement, WriteTargets } from "./topology.ts";
 
@@ -102,9 +103,11 @@ export class Coordinator {
    * Writes fragments. The failure of a fragment is reported in its result, and never rejects the promise.
    *
    * @param fragments - must not change until `timeoutMs` after this has resolved: they may still be on their way to slow peers
+   * @param forwardedEpochs - for a fragment that another broker has forwarded, that broker's epoch. It may have stopped waiting, and have
+   * acknowledged a write of its own, so the fragment is not written after a later delete (P9)
    * @returns one result for each fragment, in order, as from `Appender.write`; `copies` counts the copies confirmed so far
    */
-  async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
+  async write(fragments: readonly Fragment[], forwardedEpochs: readonly (number | undefined)[] = []): Promise<readonly WriteFate[]> {
     const results: WriteFate[] = [];
     const absent = new Set<string>();
     const overruled: number[] = [];
@@ -113,6 +116,10 @@ export class Coordinator {
     for (let round = 0; round < this.#roundsMax && open.length > 0; round++) {
       if (round > 0 && open.some((index) => this.#targetsOf(fragments[index]!, absent) === undefined))
         await sleep(this.#deps.clock, this.#gatherMs);
+      const deleteEpoch = lastDeleteEpochOf(this.#deps.book.rings);
+      const isVoid = (index: number): boolean => (forwardedEpochs[index] ?? deleteEpoch) < deleteEpoch;
+      for (const index of open.filter(isVoid)) results[index] = this.#retry("a delete has begun since it was forwarded");
+      open = open.filter((index) => !isVoid(index));
       const tallies = await this.#round(
         open.map((index) => fragments[index]!),
         absent,
@@ -121,13 +128,14 @@ export class Coordinator {
       for (const [at, index] of open.entries()) if (tallies[at]!.isOverruled) overruled.push(index);
       open = open.filter((_, at) => tallies[at]!.mayRepeat);
     }
-    if (overruled.length > 0) await this.#writeUnchecked(fragments, overruled, results);
+    if (overruled.length > 0) await this.#writeUnchecked(fragments, forwardedEpochs, overruled, results);
     return results;
   }
 
   /** Gives all copies the values that only some of them have accepted, and updates the results of these fragments. */
   async #writeUnchecked(
     fragments: readonly Fragment[],
+    forwardedEpochs: readonly (number | undefined)[],
     indexes: readonly number[],
     results: WriteFate[],
   ): Promise<void> {
@@ -140,6 +148,7 @@ export class Coordinator {
         ...withStoredValues(fragments[index]!, conflicts[at]),
         conflictCheck: undefined,
       })),
+      indexes.map((index) => forwardedEpochs[index]),
     );
     for (const [at, fate] of fates.entries())
       results[indexes[at]!] =

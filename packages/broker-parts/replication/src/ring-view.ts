@@ -1,5 +1,5 @@
 import type { Clock } from "@mon/base/internal";
-import { epochOf, type Rings } from "./rings.ts";
+import { epochOf, lastDeleteEpochOf, type Rings } from "./rings.ts";
 import { Topology } from "./topology.ts";
 import { UnderWay } from "./under-way.ts";
 
@@ -56,7 +56,7 @@ export class RingView {
   }
 
   get #lastDeleteEpoch(): number {
-    return this.#rings.deletes?.kept.at(-1)?.epoch ?? 0;
+    return lastDeleteEpochOf(this.#rings);
   }
 
   /** Records that the store has begun a delete, or with undefined that it has ended or failed. */

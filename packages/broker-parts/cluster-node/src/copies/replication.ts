@@ -3,7 +3,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { nextQueryTurn, steadyClock } from "@mon/base/node";
 import { type ClusterState, originOf } from "@mon/cluster";
-import { type ByteBudget, type IntakeRoutes, storedOf } from "@mon/intake";
+import { type ByteBudget, forwardedEpochOf, type IntakeRoutes, storedOf } from "@mon/intake";
 import type { CopyProgressSchema } from "@mon/proto";
 import { ReplicaService } from "@mon/proto/internal";
 import type { OpenedShare, QuerySource, QueryView } from "@mon/query";
@@ -458,7 +458,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       return fragments.map(() => ({ status: "retry", reason, retryDelayMs }));
     }
     // The bytes are copied, because writes to a slow broker may still be in flight when the results are returned.
-    return await this.#coordinator.write(copied(fragments));
+    return await this.#coordinator.write(copied(fragments), fragments.map(forwardedEpochOf));
   }
 
   /** Sets a host's metadata on this broker and on all healthy others, because any of them may be queried for it. */

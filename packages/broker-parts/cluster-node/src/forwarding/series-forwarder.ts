@@ -4,6 +4,7 @@ import { steadyClock } from "@mon/base/node";
 import { membersWithout, safeDefaultsSince } from "@mon/cluster";
 import { Batcher, type BatcherOptions } from "@mon/intake";
 import type { SeriesException, SeriesSenderSchema } from "@mon/proto/internal";
+import { epochOf } from "@mon/replication";
 import { isAvoided, type JudgedMembers, untilAvoided } from "../members/heartbeats.ts";
 import type { ClusterPeers } from "../peers/cluster-peers.ts";
 import { type FlushStream, refusalOf } from "../peers/flush-stream.ts";
@@ -108,7 +109,7 @@ export class SeriesForwarder {
     if (isAvoided(cluster, nodeId)) return parts.map(() => undefined);
     const compressed = compressParts(parts);
     const senders = parts.map(({ sender }) => sender);
-    const value = { nodeId: cluster.nodeId, senders, sizes: parts.map(({ bytes }) => bytes), compressed };
+    const value = { nodeId: cluster.nodeId, ringEpoch: BigInt(epochOf(cluster.state)), senders, sizes: parts.map(({ bytes }) => bytes), compressed };
     try {
       const sent = cluster
         .peer(nodeId)

@@ -14,7 +14,7 @@ export interface SeriesReceiver {
   /** The budget for all data from other brokers. */
   readonly budget: ByteBudget;
   /** It must not use the parts after it has settled. */
-  readonly store: (parts: readonly Buffer[], senders: readonly SeriesSender[]) => Promise<Response>;
+  readonly store: (parts: readonly Buffer[], senders: readonly SeriesSender[], epoch: number) => Promise<Response>;
 }
 
 const buffers = new MessageBuffers();
@@ -41,7 +41,7 @@ export function compressParts(
 /** @throws {ConnectError} PERMISSION_DENIED unless a member calls, RESOURCE_EXHAUSTED if the budget is full, INVALID_ARGUMENT */
 export async function takeSeries(
   { budget, store, gate }: SeriesReceiver & { readonly gate: Pick<PeerGate, "assertMember"> },
-  { nodeId, senders, sizes, compressed }: ForwardSeriesRequest,
+  { nodeId, senders, sizes, compressed, ringEpoch }: ForwardSeriesRequest,
   context: HandlerContext,
 ): Promise<Response> {
   gate.assertMember(context, nodeId);
@@ -69,7 +69,7 @@ export async function takeSeries(
       end += bytes;
       return joined.subarray(end - bytes, end);
     });
-    const response = await store(parts, senders);
+    const response = await store(parts, senders, Number(ringEpoch));
     freeBuffer(joined.buffer);
     return response;
   } finally {

@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
 import type { ForwardRequest, ForwardResponseSchema } from "@mon/proto/internal";
+import { lastDeleteEpochOf } from "@mon/replication";
 import type { Fragment, WriteFate } from "@mon/store";
 import { type FlushStream, refusalOf } from "../peers/flush-stream.ts";
 import {
@@ -49,16 +50,19 @@ export interface ForwardDeps {
 /**
  * Stores what another broker forwards.
  *
- * @throws {ConnectError} PERMISSION_DENIED unless the caller is a member, RESOURCE_EXHAUSTED if the budget is full, and
- * INVALID_ARGUMENT for fragments that have been forwarded more than once
+ * @throws {ConnectError} PERMISSION_DENIED unless the caller is a member, RESOURCE_EXHAUSTED if the budget is full, ABORTED after
+ * a later delete, and INVALID_ARGUMENT for fragments that have been forwarded more than once
  */
 export async function takeForwarded(
   { member, gate, take }: ForwardDeps,
-  { nodeId, hops, fragments: messages }: ForwardRequest,
+  { nodeId, hops, ringEpoch, fragments: messages }: ForwardRequest,
   context: HandlerContext,
 ): Promise<MessageInitShape<typeof ForwardResponseSchema>> {
   gate.assertMember(context, nodeId);
   if (hops !== 1) throw new ConnectError(`expected one hop, got ${hops}`, Code.InvalidArgument);
+  // The sender may have stopped waiting, and have stored them itself before the delete (P9).
+  if (ringEpoch < lastDeleteEpochOf(member.state))
+    throw new ConnectError("a delete has begun since they were forwarded", Code.Aborted);
   const fragments = messages.map(fragmentFromMessage);
   const fates = take(fragments, sizeOf(fragments));
   if (fates === undefined)

@@ -8,8 +8,8 @@ import { RequestStorer, type RequestStorerDeps, type WriteSender } from "../requ
 import { WriteResult } from "../write-result.ts";
 
 export interface SeriesReceiverDeps extends RequestStorerDeps {
-  /** Whether this broker can store what it owns. If it cannot, the broker that has received the request may still be able to. */
-  readonly isFit: () => boolean;
+  /** Whether this broker can store what was forwarded under an epoch. If it cannot, the broker that has received the request may still be able to. */
+  readonly isFit: (epoch: number) => boolean;
 }
 
 type Exception = MessageInitShape<typeof SeriesExceptionSchema>;
@@ -23,6 +23,7 @@ export function createSeriesReceiver(
 ): (
   parts: readonly Buffer[],
   senders: readonly SeriesSender[],
+  epoch: number,
 ) => Promise<MessageInitShape<typeof ForwardSeriesResponseSchema>> {
   const storer = new RequestStorer(deps);
   const connections = new LRUCache<number, object>({
@@ -30,7 +31,7 @@ export function createSeriesReceiver(
     sizeCalculation: () => 1,
     memoMethod: () => ({}),
   });
-  const senderOf = (sent: SeriesSender, forbidden: Set<string>): WriteSender => {
+  const senderOf = (sent: SeriesSender, forwardedEpoch: number, forbidden: Set<string>): WriteSender => {
     const { address, fallbackHost, isReplica, hostPattern, name, hostIds, hasSeveralHosts } = sent;
     const connection = sent.connection === 0 ? undefined : connections.memo(sent.connection);
     const mayReportFor = (hostId: string): boolean => {
@@ -45,30 +46,31 @@ export function createSeriesReceiver(
       mayReportFor: hostPattern === "" ? undefined : mayReportFor,
       fallbackHost,
       isReplica,
+      forwardedEpoch,
     };
   };
   const store = async (
     part: Buffer,
     sent: SeriesSender,
-  ): Promise<[stored: number, Exception | undefined]> => {
+ epoch: number): Promise<[stored: number, Exception | undefined]> => {
     const result = new WriteResult();
     const forbidden = new Set<string>();
     try {
-      await storer.storeAtOnce(part, senderOf(sent, forbidden), result);
+      await storer.storeAtOnce(part, senderOf(sent, epoch, forbidden), result);
     } catch (error) {
       if (error instanceof MalformedRequest) return declined;
       throw error;
     }
-    if (result.refusal !== undefined && !deps.isFit()) return declined;
+    if (result.refusal !== undefined && !deps.isFit(epoch)) return declined;
     return [result.samples.written, exceptionOf(result, forbidden)];
   };
   let lastTurn = Promise.resolve();
-  return async (parts, senders) => {
+  return async (parts, senders, epoch) => {
     // Each message has its own turn of the event loop, so that a burst of them does not delay heartbeats.
     lastTurn = lastTurn.then(() => nextTurn());
     await lastTurn;
-    const results = deps.isFit()
-      ? await Promise.all(parts.map((part, index) => store(part, senders[index]!)))
+    const results = deps.isFit(epoch)
+      ? await Promise.all(parts.map((part, index) => store(part, senders[index]!, epoch)))
       : parts.map(() => declined);
     return {
       samplesStored: results.map(([stored]) => stored),

@@ -1,4 +1,5 @@
 import type { WriteFate } from "@mon/store";
+import { Coordinator } from "../../src/coordinator.ts";
 import { Copier } from "../../src/copier.ts";
 import { ReplicaServer } from "../../src/replica-server.ts";
 import { RingView } from "../../src/ring-view.ts";
@@ -249,6 +250,16 @@ export const plantedBugs: readonly PlantedBug[] = [
             boot.call(this, nodeId);
           },
       ),
+  },
+  {
+    rule: "R36",
+    name: "an owner writes a forwarded report after a later delete",
+    seed: 1,
+    options: { drawsDeletes: true },
+    plant: () =>
+      method(Coordinator, "write", (write) => function unfenced(this: Coordinator, fragments: unknown) {
+        return write.call(this, fragments);
+      }),
   },
   {
     rule: "R26",

@@ -2,8 +2,9 @@ import { TokenBucket } from "@mon/base/internal";
 import type { ClusterCommand } from "@mon/cluster";
 import { SimProcess, type VirtualLoop } from "@mon/raft/internal";
 import type { SeededRandom } from "@mon/raft/testing";
-import { type Fragment, type Partition, StoreError } from "@mon/store";
+import { type Fragment, type Partition, StoreError, type WriteFate } from "@mon/store";
 import { collect } from "../../../../../tools/harness/collect.ts";
+import { callWithin } from "../../src/call.ts";
 import { Coordinator } from "../../src/coordinator.ts";
 import { Copier } from "../../src/copier.ts";
 import { DeleteApplier } from "../../src/delete-applier.ts";
@@ -131,6 +132,21 @@ export class SimBroker {
     this.#every(500, () => this.losses!.sync(this.book.rings.members.keys()));
     this.#every(500, () => this.#audit!.returnCopies());
     this.#every(500, () => collect(this.repair.replaceDamaged()));
+  }
+
+  /** Forwards a report to its first owner, as remote write does, and writes it from here if that gives no result in time. */
+  async writeThroughOwner(fragment: Fragment): Promise<readonly WriteFate[]> {
+    const { network, random } = this.#world;
+    const { epoch, topology } = this.book;
+    const [owner = this.process.id] = topology.forWrites.owners(fragment.hostId, fragment.timestampMs);
+    // A connection can deliver a message long after its sender has given up.
+    const lateMs = random.pick([0, 0, 0, 1_500]);
+    const forward = () =>
+      network.call(this.process, owner, async ({ coordinator, process }) => {
+        await new Promise<void>((resolve) => process.setTimeout(resolve, lateMs));
+        return await coordinator.write([fragment], [epoch]);
+      });
+    return (await settled(callWithin(this.process, 200, forward))) ?? (await this.coordinator.write([fragment]));
   }
 
   async #applyDeletes(): Promise<void> {

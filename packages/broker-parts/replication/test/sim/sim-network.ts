@@ -1,6 +1,7 @@
 import type { SimProcess, VirtualLoop } from "@mon/raft/internal";
 import type { SeededRandom } from "@mon/raft/testing";
 import { collect } from "../../../../../tools/harness/collect.ts";
+import type { Coordinator } from "../../src/coordinator.ts";
 import type { Peer, ReadPeer } from "../../src/peer.ts";
 import type { SimQueries } from "./sim-queries.ts";
 
@@ -8,6 +9,7 @@ import type { SimQueries } from "./sim-queries.ts";
 export interface Callee {
   readonly process: SimProcess;
   readonly server: Peer & ReadPeer;
+  readonly coordinator: Coordinator;
   readonly queries: SimQueries;
   readonly losses?: { receive(records: string): Promise<string> } | undefined;
 }
