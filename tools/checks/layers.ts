@@ -54,7 +54,7 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/redis-store": ["ioredis"],
   "@mon/shared-state": ["@connectrpc/connect"],
   "@mon/otlp": ["@connectrpc/connect", "lru-cache"],
-  "@mon/prometheus": ["@connectrpc/connect", "prom-client", "snappyjs"],
+  "@mon/prometheus": ["@connectrpc/connect", "lru-cache", "prom-client", "snappyjs"],
   "@mon/alert-node": ["@connectrpc/connect", "nodemailer", "prom-client"],
   "@mon/config-node": ["@connectrpc/connect"],
   "@mon/rpc": ["@connectrpc/connect", "@connectrpc/connect-node"],

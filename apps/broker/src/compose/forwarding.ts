@@ -39,8 +39,10 @@ export function composeForwarding(
     describe: ingestion.descriptions.describe,
     samplesMax: ingestion.samplesMax,
     isFit: (epoch) =>
- epoch >= member.lastDeleteEpochOf(cluster.state) &&
-      peers.takesReports(nodeId) && health.refusal() === undefined && (replication?.refusedShare ?? 0) === 0,
+      epoch >= member.lastDeleteEpochOf(cluster.state) &&
+      peers.takesReports(nodeId) &&
+      health.refusal() === undefined &&
+      (replication?.refusedShare ?? 0) === 0,
   });
   return {
     forwarder,

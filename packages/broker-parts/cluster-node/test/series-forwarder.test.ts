@@ -49,7 +49,8 @@ function setUp() {
       nodeId: "a",
       get state() {
         return {
-          ring: { epoch: 1 }, past: [],
+          ring: { epoch: 1 },
+          past: [],
           members: new Map([..."abc"].map((id) => [id, memberOf(id)])),
         } as unknown as ClusterState;
       },

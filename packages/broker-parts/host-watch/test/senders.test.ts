@@ -50,16 +50,14 @@ describe.each(transports)(
       expect(world.down).toEqual([]);
     });
 
-    it.runIf(transport.isRouted)(
-      "a restart of a sender takes no host down if each of its hosts has another owner",
-      async () => {
+    if (transport.isRouted)
+      it("a restart of a sender takes no host down if each of its hosts has another owner", async () => {
         const sender = new Sender("web", 3);
         await using world = await running(sender);
         sender.state = "stopped";
         await world.pass(100_000);
         expect([world.down, world.lateSenders]).toEqual([[], [`${name}: 3`]]);
-      },
-    );
+      });
 
     it("the hosts of a sender that stays silent are down after the doubt's timeout, and the sender stays late (P11)", async () => {
       const sender = new Sender("web", 6);

@@ -18,6 +18,7 @@ export {
 } from "./columns/table-parts.ts";
 export { createCounters, type IntakeCounters } from "./counters.ts";
 export type { Fault } from "./fault.ts";
+export { forwardedEpochOf } from "./forwarded-epochs.ts";
 export type {
   HistogramFault,
   HistogramOutcome,
@@ -59,4 +60,3 @@ export { defaultRules, type IntakeRules, matchesGlob } from "./rules.ts";
 export type { SlotReport } from "./slots/slot-report.ts";
 export { storedOf } from "./stored-fragments.ts";
 export type { TimeJudge } from "./time-judge.ts";
-export { forwardedEpochOf } from "./forwarded-epochs.ts";

@@ -107,7 +107,10 @@ export class Coordinator {
    * acknowledged a write of its own, so the fragment is not written after a later delete (P9)
    * @returns one result for each fragment, in order, as from `Appender.write`; `copies` counts the copies confirmed so far
    */
-  async write(fragments: readonly Fragment[], forwardedEpochs: readonly (number | undefined)[] = []): Promise<readonly WriteFate[]> {
+  async write(
+    fragments: readonly Fragment[],
+    forwardedEpochs: readonly (number | undefined)[] = [],
+  ): Promise<readonly WriteFate[]> {
     const results: WriteFate[] = [];
     const absent = new Set<string>();
     const overruled: number[] = [];
@@ -118,7 +121,8 @@ export class Coordinator {
         await sleep(this.#deps.clock, this.#gatherMs);
       const deleteEpoch = lastDeleteEpochOf(this.#deps.book.rings);
       const isVoid = (index: number): boolean => (forwardedEpochs[index] ?? deleteEpoch) < deleteEpoch;
-      for (const index of open.filter(isVoid)) results[index] = this.#retry("a delete has begun since it was forwarded");
+      for (const index of open.filter(isVoid))
+        results[index] = this.#retry("a delete has begun since it was forwarded");
       open = open.filter((index) => !isVoid(index));
       const tallies = await this.#round(
         open.map((index) => fragments[index]!),

@@ -109,7 +109,13 @@ export class SeriesForwarder {
     if (isAvoided(cluster, nodeId)) return parts.map(() => undefined);
     const compressed = compressParts(parts);
     const senders = parts.map(({ sender }) => sender);
-    const value = { nodeId: cluster.nodeId, ringEpoch: BigInt(epochOf(cluster.state)), senders, sizes: parts.map(({ bytes }) => bytes), compressed };
+    const value = {
+      nodeId: cluster.nodeId,
+      ringEpoch: BigInt(epochOf(cluster.state)),
+      senders,
+      sizes: parts.map(({ bytes }) => bytes),
+      compressed,
+    };
     try {
       const sent = cluster
         .peer(nodeId)

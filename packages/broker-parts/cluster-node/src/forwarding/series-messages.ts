@@ -14,7 +14,11 @@ export interface SeriesReceiver {
   /** The budget for all data from other brokers. */
   readonly budget: ByteBudget;
   /** It must not use the parts after it has settled. */
-  readonly store: (parts: readonly Buffer[], senders: readonly SeriesSender[], epoch: number) => Promise<Response>;
+  readonly store: (
+    parts: readonly Buffer[],
+    senders: readonly SeriesSender[],
+    epoch: number,
+  ) => Promise<Response>;
 }
 
 const buffers = new MessageBuffers();

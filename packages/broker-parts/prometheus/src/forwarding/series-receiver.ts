@@ -52,7 +52,8 @@ export function createSeriesReceiver(
   const store = async (
     part: Buffer,
     sent: SeriesSender,
- epoch: number): Promise<[stored: number, Exception | undefined]> => {
+    epoch: number,
+  ): Promise<[stored: number, Exception | undefined]> => {
     const result = new WriteResult();
     const forbidden = new Set<string>();
     try {

@@ -257,9 +257,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     seed: 1,
     options: { drawsDeletes: true },
     plant: () =>
-      method(Coordinator, "write", (write) => function unfenced(this: Coordinator, fragments: unknown) {
-        return write.call(this, fragments);
-      }),
+      method(
+        Coordinator,
+        "write",
+        (write) =>
+          function unfenced(this: Coordinator, fragments: unknown) {
+            return write.call(this, fragments);
+          },
+      ),
   },
   {
     rule: "R26",

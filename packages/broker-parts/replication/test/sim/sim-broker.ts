@@ -146,7 +146,9 @@ export class SimBroker {
         await new Promise<void>((resolve) => process.setTimeout(resolve, lateMs));
         return await coordinator.write([fragment], [epoch]);
       });
-    return (await settled(callWithin(this.process, 200, forward))) ?? (await this.coordinator.write([fragment]));
+    return (
+      (await settled(callWithin(this.process, 200, forward))) ?? (await this.coordinator.write([fragment]))
+    );
   }
 
   async #applyDeletes(): Promise<void> {

@@ -415,7 +415,9 @@ export class Simulation implements SimWorld {
     const [, broker] = this.random.pick(running);
     const fromMs = this.loop.now;
     sent.writtenUntilMs = Number.POSITIVE_INFINITY;
-    const [fate] = await (sent.value % 3 === 0 ? broker.writeThroughOwner(sent.fragment) : broker.coordinator.write([sent.fragment]));
+    const [fate] = await (sent.value % 3 === 0
+      ? broker.writeThroughOwner(sent.fragment)
+      : broker.coordinator.write([sent.fragment]));
     if (broker.process.state === "dead") return;
     sent.writtenUntilMs = this.loop.now;
     if (fate!.status === "stored") {
