@@ -168,7 +168,7 @@ export class Broker {
     const hosts = this.#parts.hosts.node;
     return this.#deps.cluster!.start({
       agentPort,
-      take: (fragments, bytes) => this.#takeFromPeer(fragments, bytes),
+      take: (...forwarded) => this.#takeFromPeer(...forwarded),
       series: this.#parts.protocols.forwarded?.receiver,
       replicas: storage.replication,
       deletes: this.#parts.deletes.ofCluster,
@@ -211,10 +211,14 @@ export class Broker {
   }
 
   /** Submits fragments that another broker forwarded. @returns undefined if the budget of bytes in flight from peers is used up */
-  #takeFromPeer(fragments: readonly Fragment[], bytes: number): Promise<readonly WriteFate[]> | undefined {
+  #takeFromPeer(
+    fragments: readonly Fragment[],
+    bytes: number,
+    epoch: number,
+  ): Promise<readonly WriteFate[]> | undefined {
     const { intake } = this.#parts.ingestion;
     const { peerBudget } = this.#parts.storage;
     if (!peerBudget.tryAcquire(bytes)) return undefined;
-    return intake.take(fragments).finally(() => peerBudget.release(bytes));
+    return intake.take(fragments, epoch).finally(() => peerBudget.release(bytes));
   }
 }

@@ -18,7 +18,7 @@ async function post(broker: BrokerProcess, series: readonly SentSeries[]): Promi
   return [response.status, await response.text()];
 }
 
-const scrapeAt = (timestampMs: number, value: number): SentSeries[] =>
+const scrapeAt = (timestampMs: number, value: number) =>
   hosts.flatMap((instance) =>
     Array.from({ length: seriesPerHost }, (_, i) => ({
       labels: { __name__: "load", core: `${i}`, instance },
@@ -30,7 +30,7 @@ const metricOf = async ({ httpUrl }: BrokerProcess, name: string): Promise<numbe
   metricValue(await (await fetch(`${httpUrl}/metrics`)).text(), name);
 
 it.each(["embedded stores", "a shared Redis"])(
-  "with %s, remote write goes to the owners, and loses nothing when one is paused and then killed (P1, P3)",
+  "with %s, remote write goes to the owners, and one that is paused or killed neither loses samples nor undoes a delete (P1, P3, P9)",
   async (store) => {
     const redis = store === "a shared Redis" ? await startDeployment("standalone") : undefined;
     await using _ = { [Symbol.asyncDispose]: async () => await redis?.stop() };
@@ -59,6 +59,19 @@ it.each(["embedded stores", "a shared Redis"])(
       ]);
     }, waiting);
 
+    // What was forwarded to a paused owner waits in its socket, and must not undo a delete when it resumes.
+    c.signal("SIGSTOP");
+    const doomed = scrapeAt(startMs, 1).map((one) => ({ ...one, labels: { ...one.labels, __name__: "doomed" } }));
+    const small = doomed.filter(({ labels }) => labels.core === "0").slice(0, 30);
+    const stored = async (broker: BrokerProcess, series: readonly SentSeries[]) =>
+      await vi.waitFor(async () => expect(await post(broker, series)).toEqual([204, ""]), waiting);
+    await Promise.all([stored(a, doomed), stored(b, small)]);
+    const remove = `${a.httpUrl}/api/v1/admin/tsdb/delete_series?match[]=doomed`;
+    await vi.waitFor(async () => expect((await fetch(remove, { method: "POST" })).status).toBe(204), { ...waiting, timeout: 120_000 });
+    c.signal("SIGCONT");
+    await cluster.settled(ids);
+    await scrape(c);
+
     c.signal("SIGSTOP");
     await Promise.all([scrape(a), scrape(b)]);
     const last = Promise.all([scrape(a), scrape(b)]);
@@ -70,6 +83,7 @@ it.each(["embedded stores", "a shared Redis"])(
       expect(data.result).toMatchObject([
         { value: [expect.anything(), `${scrapes * hosts.length * seriesPerHost}`] },
       ]);
+      expect((await ask(b.httpUrl, "doomed[1h]", Date.now() / 1_000)).data.result).toEqual([]);
     }, waiting);
   },
 );

@@ -39,7 +39,7 @@ export function composeForwarding(
     describe: ingestion.descriptions.describe,
     samplesMax: ingestion.samplesMax,
     isFit: (epoch) =>
-      epoch >= member.lastDeleteEpochOf(cluster.state) &&
+      epoch >= peers.newestEpoch &&
       peers.takesReports(nodeId) &&
       health.refusal() === undefined &&
       (replication?.refusedShare ?? 0) === 0,

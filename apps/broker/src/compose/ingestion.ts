@@ -68,6 +68,7 @@ export function composeIngestion(
       routes: replication ?? router,
       refusal,
       isRefusalBrief: cluster && (() => cluster.status.expectsConfirmation),
+      newestEpoch: cluster && (() => cluster.peers.newestEpoch),
       clock,
       stored,
       judge: time.clockCheck.judgeOf(undefined),

@@ -241,6 +241,7 @@ export class ClusterMember {
     const { identity } = this.#deps;
     addPeerRoutes(router, {
       member: this,
+      peers: this.peers,
       gate: this.#gate,
       credentials: this.#credentials,
       services: this.#services,

@@ -4,7 +4,6 @@
  * @packageDocumentation
  */
 
-export { lastDeleteEpochOf } from "@mon/replication";
 export { ClusterMember, type ClusterMemberDeps } from "./cluster-member.ts";
 export { OwnersTarget } from "./copies/owners-target.ts";
 export { Replication } from "./copies/replication.ts";

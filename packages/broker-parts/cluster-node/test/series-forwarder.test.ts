@@ -31,7 +31,8 @@ function setUp() {
       if (!world.isMember) throw new ConnectError("not a member", Code.PermissionDenied);
     },
   };
-  const receiver = { budget: world.budget, store, gate };
+  const peers = { isHeard: () => true, newestEpoch: 0 };
+  const receiver = { budget: world.budget, store, gate, peers };
   const service = createFlushService({
     forward: vi.fn(),
     write: undefined,
@@ -107,6 +108,15 @@ it("only members may forward", async () => {
   world.isMember = false;
   expect([await forward("part"), messages]).toEqual([undefined, []]);
 });
+
+it.each([{ newestEpoch: 2 }, { isHeard: () => false }])(
+  "a message that may be outdated is not stored: %o (P9)",
+  async (change) => {
+    const { messages, forward, receiver } = setUp();
+    Object.assign(receiver.peers, change);
+    expect([await forward("part"), messages]).toEqual([undefined, []]);
+  },
+);
 
 it("a part returns to its receiver when the owner becomes impaired", async () => {
   const { world, messages, forwarder, forward } = setUp();

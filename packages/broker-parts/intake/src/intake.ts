@@ -97,6 +97,8 @@ export interface IntakeDeps {
   readonly refusal?: (() => string | undefined) | undefined;
   /** Whether there is a refusal that is about to end. Writes then wait for up to 1.5 s, because a retry would only add load. */
   readonly isRefusalBrief?: (() => boolean) | undefined;
+  /** The newest epoch of the ring that any member is known to have. What was forwarded under an older one is not written. */
+  readonly newestEpoch?: (() => number) | undefined;
 }
 
 /** The readers for one set of overridden rules. */
@@ -262,9 +264,11 @@ export class Intake {
   /**
    * Stores fragments that another intake has read and routed here. Never rejects.
    *
+   * @param forwardedEpoch - the epoch of that broker's ring
    * @returns a write result for each fragment, in the same order
    */
-  take(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
+  take(fragments: readonly Fragment[], forwardedEpoch?: number): Promise<readonly WriteFate[]> {
+    if (forwardedEpoch !== undefined) noteForwarded(fragments, forwardedEpoch);
     return new Promise((resolve) => {
       if (fragments.length === 0) resolve([]);
       const fates: WriteFate[] = [];

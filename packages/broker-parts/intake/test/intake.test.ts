@@ -727,6 +727,24 @@ describe("an intake with routes", () => {
     expect(await mine).toMatchObject({ reportsStored: 2 });
   });
 
+  it("does not write what was forwarded before an epoch that it learns while the write waits (P9)", async () => {
+    const [store, clock] = [new GatedStore(), new VirtualClock()];
+    const broker = { isDoubtful: true, epoch: 1 };
+    const refusal = () => (broker.isDoubtful ? "stalled" : undefined);
+    const intake = new Intake(
+      { store, clock, refusal, isRefusalBrief: () => broker.isDoubtful, newestEpoch: () => broker.epoch },
+      { lingerMs: 1 },
+    );
+    const [late, current] = [fragmentFromSamples("late", 1, []), fragmentFromSamples("current", 1, [])];
+    const fates = Promise.all([intake.take([late], 1), intake.take([current], 2)]);
+    await clock.advance(1);
+    Object.assign(broker, { isDoubtful: false, epoch: 2 });
+    await clock.advance(20);
+    expect(store.writes.map(({ fragments }) => fragments)).toEqual([[current]]);
+    store.writes[0]!.finish();
+    expect((await fates).flat().map(({ status }) => status)).toEqual(["retry", "stored"]);
+  });
+
   it("takes what another has read to the store, and never on", async () => {
     const { store, others, intake } = routed();
     const fragments = [fragmentFromSamples("b-1", 1, []), fragmentFromSamples("h", 1, [])];

@@ -52,7 +52,7 @@ export { Repair } from "./repair.ts";
 export { ReplicaServer } from "./replica-server.ts";
 export type { ReplicaStore } from "./replica-store.ts";
 export { RingView } from "./ring-view.ts";
-export { epochOf, lastDeleteEpochOf, type Rings } from "./rings.ts";
+export { epochOf, type Rings } from "./rings.ts";
 export { CopyShares } from "./shares/copy-shares.ts";
 export { HostInstances } from "./shares/host-instances.ts";
 export { JoinedPlans } from "./shares/joined-plans.ts";

@@ -62,7 +62,7 @@ async function findLagging({ servers, discover, isAffected }: DeleteCopiesDeps):
         if (current.length >= needed) return undefined;
         if (count === polls.countMax) {
           const replica = known.find((one) => !current.includes(one));
-          return `${replica === undefined ? "a replica" : `the replica ${replica}`} of redis at ${name} is down or behind; bring it back, or remove it with SENTINEL RESET or CLUSTER FORGET`;
+          return `${replica === undefined ? "a replica" : `the replica ${replica}`} of redis at ${name} is down or behind; bring it back, or remove it with SENTINEL RESET on every sentinel, or CLUSTER FORGET on every server`;
         }
         await delay(polls.periodMs);
         info = await read();

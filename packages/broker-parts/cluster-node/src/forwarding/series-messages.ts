@@ -6,6 +6,7 @@ import type { ByteBudget } from "@mon/intake";
 import type { ForwardSeriesRequest, ForwardSeriesResponseSchema, SeriesSender } from "@mon/proto/internal";
 import { MessageBuffers, peerMessageBytesMax } from "@mon/rpc";
 import type { PeerGate } from "../peers/peer-gate.ts";
+import { assertAwaited, type KnownPeers } from "./assert-awaited.ts";
 
 type Response = MessageInitShape<typeof ForwardSeriesResponseSchema>;
 
@@ -44,11 +45,17 @@ export function compressParts(
 
 /** @throws {ConnectError} PERMISSION_DENIED unless a member calls, RESOURCE_EXHAUSTED if the budget is full, INVALID_ARGUMENT */
 export async function takeSeries(
-  { budget, store, gate }: SeriesReceiver & { readonly gate: Pick<PeerGate, "assertMember"> },
+  {
+    budget,
+    store,
+    gate,
+    peers,
+  }: SeriesReceiver & { readonly peers: KnownPeers; readonly gate: Pick<PeerGate, "assertMember"> },
   { nodeId, senders, sizes, compressed, ringEpoch }: ForwardSeriesRequest,
   context: HandlerContext,
 ): Promise<Response> {
   gate.assertMember(context, nodeId);
+  assertAwaited(peers, { nodeId, ringEpoch });
   const size = sizes.reduce((sum, each) => sum + each, 0);
   if (size > peerMessageBytesMax || sizes.length !== senders.length)
     throw new ConnectError(

@@ -139,6 +139,13 @@ export class Heartbeats {
     return this.#silentSinceMs;
   }
 
+  /** The newest epoch in the last responses of the members. */
+  get newestEpoch(): number {
+    let newest = 0;
+    for (const { epoch } of this.#answers.values()) newest = Math.max(newest, epoch);
+    return newest;
+  }
+
   /** Whether this process stalled, and no member has confirmed since that it is still one of them. */
   get isDoubtful(): boolean {
     // A stall may have just ended, before `beat` could run and detect it.

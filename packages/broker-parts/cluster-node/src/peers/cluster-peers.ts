@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { ClusterState, PeerHealth } from "@mon/cluster";
 import type { BrokerLoadSchema, CopyProgressSchema } from "@mon/proto";
+import { epochOf } from "@mon/replication";
 import type { Fragment, WriteFate } from "@mon/store";
 import type { Heartbeats } from "../members/heartbeats.ts";
 import type { Impairment } from "../members/impairments.ts";
@@ -33,6 +34,11 @@ export class ClusterPeers {
   /** The state that lists the members. */
   get state(): ClusterState {
     return this.#deps.state();
+  }
+
+  /** The newest epoch of the ring that any member is known to have. After a stall, heartbeats show it before the log does. */
+  get newestEpoch(): number {
+    return Math.max(epochOf(this.state), this.#heartbeats?.newestEpoch ?? 0);
   }
 
   /** The connection to a member. @throws {ConnectError} UNAVAILABLE at once when it does not answer heartbeats */

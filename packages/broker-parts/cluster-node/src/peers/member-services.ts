@@ -14,7 +14,11 @@ export interface MemberServices {
   /** The port for agents. */
   readonly agentPort: number;
   /** Stores reports that other brokers have forwarded, and never forwards them again. Returns undefined if the budget is full. */
-  readonly take: (fragments: readonly Fragment[], bytes: number) => Promise<readonly WriteFate[]> | undefined;
+  readonly take: (
+    fragments: readonly Fragment[],
+    bytes: number,
+    epoch: number,
+  ) => Promise<readonly WriteFate[]> | undefined;
   readonly series?: SeriesReceiver | undefined;
   /** How busy this broker is. */
   readonly load?: (() => MessageInitShape<typeof BrokerLoadSchema>) | undefined;

@@ -2,8 +2,9 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
 import type { ForwardRequest, ForwardResponseSchema } from "@mon/proto/internal";
-import { lastDeleteEpochOf } from "@mon/replication";
+import { epochOf } from "@mon/replication";
 import type { Fragment, WriteFate } from "@mon/store";
+import { assertAwaited, type KnownPeers } from "../forwarding/assert-awaited.ts";
 import { type FlushStream, refusalOf } from "../peers/flush-stream.ts";
 import {
   fateMessages,
@@ -27,7 +28,7 @@ export async function forwardTo(
   { nodeId, state }: ForwardingMember,
   fragments: readonly Fragment[],
 ): Promise<readonly WriteFate[]> {
-  const ringEpoch = BigInt(state.ring.epoch);
+  const ringEpoch = BigInt(epochOf(state));
   const value = { nodeId, hops: 1, ringEpoch, fragments: fragments.map(fragmentMessage) };
   const outcome = await flushes.send({ case: "forward", value }, sizeOf(fragments));
   if (outcome.case !== "forwarded") throw refusalOf(outcome);
@@ -42,6 +43,7 @@ interface ForwardingMember {
 /** The dependencies for storing forwarded reports. */
 export interface ForwardDeps {
   readonly member: Pick<ForwardingMember, "state">;
+  readonly peers: KnownPeers;
   readonly gate: PeerGate;
   /** Stores fragments, or returns undefined if the memory budget is full. */
   readonly take: MemberServices["take"];
@@ -50,22 +52,22 @@ export interface ForwardDeps {
 /**
  * Stores what another broker forwards.
  *
- * @throws {ConnectError} PERMISSION_DENIED unless the caller is a member, RESOURCE_EXHAUSTED if the budget is full, ABORTED after
- * a later delete, and INVALID_ARGUMENT for fragments that have been forwarded more than once
+ * @throws {ConnectError} PERMISSION_DENIED unless the caller is a member, RESOURCE_EXHAUSTED if the budget is full, ABORTED for
+ * an outdated message, and INVALID_ARGUMENT for fragments that have been forwarded more than once
  */
 export async function takeForwarded(
-  { member, gate, take }: ForwardDeps,
+  { member, peers, gate, take }: ForwardDeps,
   { nodeId, hops, ringEpoch, fragments: messages }: ForwardRequest,
   context: HandlerContext,
 ): Promise<MessageInitShape<typeof ForwardResponseSchema>> {
   gate.assertMember(context, nodeId);
   if (hops !== 1) throw new ConnectError(`expected one hop, got ${hops}`, Code.InvalidArgument);
-  // The sender may have stopped waiting, and have stored them itself before the delete (P9).
-  if (ringEpoch < lastDeleteEpochOf(member.state))
-    throw new ConnectError("a delete has begun since they were forwarded", Code.Aborted);
+  assertAwaited(peers, { nodeId, ringEpoch });
   const fragments = messages.map(fragmentFromMessage);
-  const fates = take(fragments, sizeOf(fragments));
+  const fates = take(fragments, sizeOf(fragments), Number(ringEpoch));
   if (fates === undefined)
     throw new ConnectError("no room for more reports of other brokers", Code.ResourceExhausted);
-  return { fates: fateMessages(await fates), ringEpoch: BigInt(member.state.ring.epoch) };
+  const results = await fates;
+  if (results.some(({ status }) => status === "retry")) assertAwaited(peers, { nodeId, ringEpoch });
+  return { fates: fateMessages(results), ringEpoch: BigInt(member.state.ring.epoch) };
 }
