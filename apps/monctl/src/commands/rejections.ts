@@ -32,13 +32,14 @@ export function addRejections(program: Command, choose: Choose): void {
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
           const broker = await context.broker();
-          return listView(await broker.fleet.listRejections({ hostId }, broker.call));
+          return listView(await broker.fleet.listRejections({ hostId }, broker.call), hostId);
         }),
       ),
     );
 }
 
-function listView({ groups, silentBrokerIds }: ListRejectionsResponse): View {
+function listView({ groups, silentBrokerIds }: ListRejectionsResponse, host: string): View {
+  const ofHost = host === "" ? "" : ` for the host ${printable(host)}`;
   const rejections = groups.map(documentOf);
   const remedies = new Set(
     groups.flatMap(({ cause, remedy }) => (remedy === "" ? [] : `${printable(`${cause}: ${remedy}`)}\n`)),
@@ -49,7 +50,7 @@ function listView({ groups, silentBrokerIds }: ListRejectionsResponse): View {
     ids: [...new Set(groups.map(({ hostId, address }) => printable(hostId || address)))].filter(Boolean),
     notes: [
       ...silentBrokerIds.map((id) => `the list is incomplete: ${printable(id)} did not respond`),
-      ...(groups.length === 0 ? ["nothing was refused, rejected or marked in the past hour"] : []),
+      ...(groups.length === 0 ? [`nothing was refused, rejected or marked${ofHost} in the past hour`] : []),
     ],
     table: ({ headers, style }) => {
       if (groups.length === 0) return "";

@@ -75,12 +75,12 @@ export const intakeKeys: Keys<BrokerConfig["intake"]> = {
   nan: key(policy, {
     default: "reject",
     restart: false,
-    description: "What happens to samples that are NaN.",
+    description: "What happens to samples that are NaN. Remote write, OTLP and scrapes always keep them.",
   }),
   infinite: key(policy, {
     default: "reject",
     restart: false,
-    description: "What happens to infinite samples.",
+    description: "What happens to infinite samples. Remote write, OTLP and scrapes always keep them.",
   }),
   dedupBytesMax: key(bytes({ min: 64 * KiB, max: 16 * GiB }), {
     default: 32 * MiB,
