@@ -58,8 +58,8 @@ const passesMax = 4;
 export class Follower {
   /** The journals of other members, present or former, that are not flushed. */
   readonly journals: Map<string, FollowedJournal> = new Map();
-  /** The commits of this process's earlier journals, until it has opened the store again. */
-  readonly #remembered: ReadonlyMap<string, readonly Commit[]>;
+  /** The commits of this process's earlier journals. Each is removed when its journal is dropped. */
+  readonly #remembered: Map<string, readonly Commit[]>;
   readonly #deps: FollowerDeps;
   readonly #rounds = new Rounds(() => this.#round());
   /** The hosts that have to be reloaded. */
@@ -70,7 +70,7 @@ export class Follower {
   constructor(
     deps: FollowerDeps,
     journals: ReadonlyMap<string, JournalRecord>,
-    remembered: ReadonlyMap<string, readonly Commit[]>,
+    remembered: Map<string, readonly Commit[]>,
   ) {
     this.#deps = deps;
     this.#remembered = remembered;
@@ -126,6 +126,7 @@ export class Follower {
   drop({ name, generation }: FollowedJournal): void {
     const { head, buffers } = this.#deps;
     this.journals.delete(name);
+    this.#remembered.delete(name);
     if (generation === undefined) return;
     head.followed.delete(generation);
     generation.whenUnread(() => buffers.give(generation.buffers));

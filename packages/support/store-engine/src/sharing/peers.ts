@@ -64,19 +64,22 @@ export class Peers {
   #beats = 0;
   /** Since when all attempts to catch up have failed. */
   #cutOffMs: number | undefined;
-  /** The names of the journals that the predecessor has written. */
-  readonly #inherited: readonly string[];
+  /**
+   * The commits that this process has made in earlier openings, until their journals are flushed. It may have to open the store again
+   * before that, because each journal that another process restores has records that this one could not read.
+   */
+  readonly #inherited: Predecessor["commits"];
 
   constructor(deps: PeersDeps, journals: ReadonlyMap<string, JournalRecord>) {
     const { memberId, log, membership, fail } = deps.session;
     const isLocked = (): boolean => membership.isLocked;
     this.#deps = deps;
     this.#predecessor = deps.predecessor;
-    this.#inherited = [...(deps.predecessor?.commits.keys() ?? [])];
+    this.#inherited = deps.predecessor?.commits ?? new Map();
     this.follower = new Follower(
       { ...deps, memberId, log, head: deps.journal.head, isLocked, fail },
       journals,
-      deps.predecessor?.commits ?? new Map(),
+      this.#inherited,
     );
     this.#sweeper = new Sweeper(deps);
   }
@@ -103,7 +106,8 @@ export class Peers {
       await succeed({ ...this.#deps, follower: this.follower }, former, this.#isBehindPredecessor);
     this.#predecessor = undefined;
     session.isRestoring = false;
-    former?.commits.clear();
+    for (const name of this.#inherited.keys())
+      if (!this.follower.journals.has(name)) this.#inherited.delete(name);
     if (former !== undefined) this.#start("adopt", () => this.#adoptions.run());
   }
 
@@ -245,7 +249,7 @@ export class Peers {
       // One process is enough for the rest, but another may be the only one that has a journal in memory.
       const isFirst = [...membership.roster.others.keys()].every((memberId) => memberId > session.memberId);
       const orphans = this.#orphans([...this.follower.journals.values()]);
-      const isEager = isFirst || orphans.some(({ name }) => this.#inherited.includes(name));
+      const isEager = isFirst || orphans.some(({ name }) => this.#inherited.has(name));
       if (orphans.length > 0 && count % (isEager ? beats.ofCheck : beats.ofUpkeep) === 0)
         this.#start("adopt", () => this.#adoptions.run());
       if (!isFirst || count % beats.ofUpkeep !== 0) continue;
@@ -357,7 +361,10 @@ export class Peers {
         state,
         cursor: log.newest,
         journals,
-        commits: new Map(journal.head.generations.map((one) => [journalName(memberId, one), commitsOf(one)])),
+        commits: new Map([
+          ...this.#inherited,
+          ...journal.head.generations.map((one) => [journalName(memberId, one), commitsOf(one)] as const),
+        ]),
         segments: segments.all.map(recordOfSegment),
         replaced: [...log.replaced.values()],
         deletedMs: deleter.deletedMs,

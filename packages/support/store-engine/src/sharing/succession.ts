@@ -30,7 +30,7 @@ export interface Predecessor {
   readonly cursor: LogCursor;
   /** The marks of all unflushed journals, by name. */
   readonly journals: ReadonlyMap<string, JournalMark>;
-  /** The acknowledged commits of its own journals, which their server may have lost. The successor frees them. */
+  /** The acknowledged commits of its own journals, which their server may have lost. They are kept until those are flushed. */
   readonly commits: Map<string, readonly Commit[]>;
   readonly segments: readonly SegmentRecord[];
   /** What its newest segments were made from. */
