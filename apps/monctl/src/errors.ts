@@ -87,7 +87,10 @@ const codes: ReadonlyMap<Code, { code: MonctlErrorCode; hint?: string }> = new M
   [Code.PermissionDenied, { code: "MONCTL_UNAUTHORISED" }],
   [
     Code.Unavailable,
-    { code: "MONCTL_UNREACHABLE", hint: "the broker, or its store, may be starting or stopping; try again" },
+    {
+      code: "MONCTL_UNREACHABLE",
+      hint: "unless this names another cause, the broker or its store may be starting or stopping; try again",
+    },
   ],
   // Calls that monctl cancels itself are never reported, so this code means that the connection was lost.
   [Code.Canceled, { code: "MONCTL_UNREACHABLE", hint: "try again" }],
