@@ -218,3 +218,21 @@ it("a starting broker waits for no owner of what it holds as a substitute", asyn
   await bench.settle(handoffOf(bench, stranger).offer(undefined, "hidden"));
   expect(bench.broker(first).store.has(fragment)).toBe(true);
 });
+
+it("R25: a partition that is flushed after its manifest was made is handed off by the next sweep", async () => {
+  const bench = new Bench("abcd", rings);
+  const { store } = bench.broker(stranger);
+  await bench.settle(store.write([fragment]));
+  bench.instead.set(first, {
+    receipts: (request) => {
+      store.pack(partitionOf(fragment), "all");
+      return bench.broker(first).server.receipts(request);
+    },
+  });
+  const handoff = handoffOf(bench, stranger);
+  expect(await bench.settle(handoff.sweep())).toMatchObject({ pieces: 0, kept: 1 });
+  bench.instead.clear();
+  expect(await bench.settle(handoff.sweep())).toEqual({ partitions: 1, pieces: 1, kept: 0, reasons: [] });
+  const holders = [first, second, stranger].filter((id) => bench.broker(id).store.has(fragment));
+  expect(holders).toEqual([first, second]);
+});
