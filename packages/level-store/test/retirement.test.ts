@@ -12,6 +12,7 @@ import { allTime, Expiry, SeriesRetention } from "@mon/store/internal";
 import { Search } from "@mon/store-engine/internal";
 import { Level } from "level";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { liveHeapBytes } from "../../../tools/harness/live-heap.ts";
 import type { LevelStore, LevelStoreDeps } from "../src/index.ts";
 import { collect, removePieces } from "./contents.ts";
 import { copyOf, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
@@ -202,6 +203,25 @@ describe("retired series", () => {
     expect([...host!.runs[0]!.values]).toEqual([3, 2]);
     await store.write([late]);
     expect(await store.latest(["node"])).toEqual(await (await modelOf(...history)).latest(["node"]));
+  });
+
+  it("are compared with the new series of a flush without a key for each of those", async () => {
+    const pods = 20_000;
+    const store = await open();
+    await flush(store, ...history);
+    await store.write([scrape(nowMs + 1, "new", pods)]);
+    const { addSegments } = Search.prototype;
+    const searching: number[] = [];
+    const spy = vi.spyOn(Search.prototype, "addSegments");
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(async function (this: Search, segments) {
+      searching.push(await liveHeapBytes());
+      await addSegments.call(this, segments);
+    });
+    const before = await liveHeapBytes();
+    await flush(store);
+    expect(searching).not.toEqual([]);
+    expect((Math.max(...searching) - before) / pods).toBeLessThan(260);
   });
 
   it.each([nowMs, t0])(

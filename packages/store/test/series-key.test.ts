@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { liveHeapBytes } from "../../../tools/harness/live-heap.ts";
 import { type Label, seriesKey } from "../src/index.ts";
 import { check, nightly } from "./support/check.ts";
 
@@ -73,4 +74,12 @@ describe("a series key", () => {
       nightly(5_000),
     );
   });
+});
+
+it("makes keys that take little more memory than their text", async () => {
+  const labels = Array.from({ length: 10 }, (_, i) => ({ name: `label_${i}`, value: `value-${i}` }));
+  const before = await liveHeapBytes();
+  const keys = Array.from({ length: 50_000 }, (_, i) => seriesKey({ name: `metric_${i}`, labels }));
+  const bytesPerKey = ((await liveHeapBytes()) - before) / keys.length;
+  expect(bytesPerKey).toBeLessThan(1.5 * keys[0]!.length);
 });
