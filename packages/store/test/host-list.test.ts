@@ -54,3 +54,20 @@ it("does not accumulate the ids that come and go between two listings", () => {
   expect(ids.all()).toEqual([...known].sort());
   expect(isKnown.mock.calls.length).toBeLessThan(2_000);
 });
+
+it("lists a prefix of a changing fleet without sorting all its ids again", () => {
+  const known = new Set(["own-1", "own-3", "z", ...Array.from({ length: 5_000 }, (_, i) => `h${i}`)]);
+  const isKnown = vi.fn((id: string) => known.has(id));
+  const ids = new OrderedIds(isKnown);
+  for (const id of known) ids.add(id);
+  ids.all();
+  known.delete("own-3");
+  ids.drop();
+  for (const id of ["own-2", "own-1", "own-0", "h5000"]) {
+    known.add(id);
+    ids.add(id);
+  }
+  expect(ids.including("own-")).toEqual(["own-0", "own-1", "own-2"]);
+  expect(isKnown.mock.calls.length).toBeLessThan(10);
+  expect(ids.including("h")).toEqual([...known].sort());
+});

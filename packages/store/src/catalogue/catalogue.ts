@@ -210,6 +210,11 @@ export class Catalogue {
     return this.#ordered.all();
   }
 
+  /** Returns sorted ids of hosts in memory that include all those with a prefix. */
+  hostIdsIncluding(prefix: string): readonly string[] {
+    return this.#ordered.including(prefix);
+  }
+
   /** Returns the sorted ids of the hosts in memory that pass a test. If few do, it costs far less than {@link Catalogue.hostIds}. */
   hostIdsWhere(test: (host: HostState) => boolean): string[] {
     const hostIds: string[] = [];

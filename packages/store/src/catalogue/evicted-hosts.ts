@@ -67,6 +67,11 @@ export class EvictedHosts {
     return this.#ordered.all();
   }
 
+  /** Returns sorted ids that include all those with a prefix. */
+  idsIncluding(prefix: string): readonly string[] {
+    return this.#ordered.including(prefix);
+  }
+
   has(hostId: string): boolean {
     return this.#places.has(hostId);
   }

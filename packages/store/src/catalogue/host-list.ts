@@ -1,4 +1,3 @@
-import type { Matcher } from "../matcher/matcher.ts";
 import type { HostEntry, HostsRequest } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { HostArchive } from "./host-archive.ts";
@@ -33,7 +32,11 @@ function pageOfHosts(
     seenSinceMs === undefined ? undefined : { startMs: seenSinceMs, endMs: Number.MAX_SAFE_INTEGER };
   const isRecent = since && ((hostId: string): boolean => catalogue.evicted.isWithin(hostId, since));
   const inMemory = pageOf(ids);
-  const evicted = since === undefined ? catalogue.evicted.ids() : catalogue.evicted.candidates(since);
+  // Rules list their own few ids at each evaluation, which must not sort all hosts of a fleet that changes.
+  const evicted =
+    since === undefined || prefix !== ""
+      ? catalogue.evicted.idsIncluding(prefix)
+      : catalogue.evicted.candidates(since);
   const page = merged(inMemory, pageOf(evicted, isRecent)).slice(0, limit);
   return page.map((hostId) => {
     const host = catalogue.host(hostId);
@@ -60,7 +63,7 @@ export async function listMatchingHosts(
   request: HostsRequest,
   archive: HostArchive,
 ): Promise<HostEntry[]> {
-  const ids = candidatesOf(catalogue, request.matchers ?? []);
+  const ids = candidatesOf(catalogue, request);
   return await withMetadata(catalogue, pageOfHosts(catalogue, request, ids), archive);
 }
 
@@ -71,7 +74,7 @@ const postingsMax = 65_536;
 const smallHostSeries = 16;
 
 /** Returns the sorted ids of the hosts in memory that have the rarest of the values that some matchers require, or retired series. */
-function candidatesOf(catalogue: Catalogue, matchers: readonly Matcher[]): readonly string[] {
+function candidatesOf(catalogue: Catalogue, { matchers = [], prefix = "" }: HostsRequest): readonly string[] {
   const { table } = catalogue;
   let rarest: Int32Array | undefined;
   for (const { label, type, value } of matchers) {
@@ -80,15 +83,15 @@ function candidatesOf(catalogue: Catalogue, matchers: readonly Matcher[]): reado
     const numbers = entry?.series === undefined ? new Int32Array(0) : itemsOf(entry.series);
     if (numbers.length <= (rarest?.length ?? postingsMax)) rarest = numbers;
   }
-  if (rarest === undefined) return catalogue.hostIds();
+  if (rarest === undefined) return catalogue.hostIdsIncluding(prefix);
   // Where each series is likely to have its own host, counting the hosts would only confirm that most are candidates.
   if (
     2 * rarest.length > catalogue.hostsInMemory &&
     catalogue.seriesInMemory < smallHostSeries * catalogue.hostsInMemory
   )
-    return catalogue.hostIds();
+    return catalogue.hostIdsIncluding(prefix);
   const hosts = table.hostsOfAny(rarest);
-  if (2 * hosts.size > catalogue.hostsInMemory) return catalogue.hostIds();
+  if (2 * hosts.size > catalogue.hostsInMemory) return catalogue.hostIdsIncluding(prefix);
   const ids = new Set(Array.from(hosts, (number) => catalogue.hostAt(number).hostId));
   for (const hostId of catalogue.retired.keys()) if (catalogue.host(hostId) !== undefined) ids.add(hostId);
   return [...ids].sort();

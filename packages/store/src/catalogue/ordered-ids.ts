@@ -1,5 +1,9 @@
 /** By how many the unsorted ids may outnumber the sorted ones before those that were removed are dropped. */
 const pendingSlack = 1_024;
+/** Up to this many ids with a prefix are sorted on their own. */
+const prefixedMax = 1_024;
+/** Looking through the unsorted ids is cheap until they are this share of the sorted ones. */
+const pendingShareMax = 1 / 4;
 
 /** Keeps the ids of a set sorted by code unit, and applies changes lazily. */
 export class OrderedIds {
@@ -40,6 +44,21 @@ export class OrderedIds {
       this.#added = [];
     }
     return this.#ordered;
+  }
+
+  /** Returns sorted ids that include all those with a prefix. If few have it, the whole list is not rebuilt. */
+  including(prefix: string): readonly string[] {
+    const ordered = this.#ordered;
+    const first = firstFrom(ordered, prefix);
+    const hasPrefix = (id: string): boolean => id.startsWith(prefix);
+    const areMany = first + prefixedMax < ordered.length && hasPrefix(ordered[first + prefixedMax]!);
+    if (areMany || ordered.length <= prefixedMax || this.#added.length > pendingShareMax * ordered.length)
+      return this.all();
+    const ids = new Set([
+      ...ordered.slice(first, first + prefixedMax).filter(hasPrefix),
+      ...this.#added.filter(hasPrefix),
+    ]);
+    return [...ids].filter(this.#isKnown).sort();
   }
 }
 
