@@ -2,6 +2,7 @@ import { type Fragment, fragmentFromSamples, type Matcher, type SeriesSelector }
 import { allTime, LabelTally, meteredReads, textOf } from "@mon/store/internal";
 import { GenerationIndex, StoredHosts } from "@mon/store-engine/internal";
 import { describe, expect, it, vi } from "vitest";
+import { liveHeapBytes } from "../../../tools/harness/live-heap.ts";
 import type { LevelStore } from "../src/index.ts";
 import { collect } from "./contents.ts";
 import { openStore, retireAtOnce, t0, temporaryDirectory } from "./directory.ts";
@@ -240,4 +241,27 @@ it.each(["head", "segments"])("charges a query for the series of a large host in
   await expect(collect(store.select({ range: allTime, memory: accountOf(400 * count) }))).rejects.toThrow(
     "too large",
   );
+});
+
+it("stops a search for targets once it has found too many", async () => {
+  const store = await openStore(await temporaryDirectory());
+  await store.write(devices(100));
+  await store.pack(allTime.endMs);
+  await store.write([device(100)]);
+  using indexed = vi.spyOn(GenerationIndex.prototype, "add");
+  const selector = { range: allTime, isApproximate: true };
+  expect(await store.targets({ ...selector, targetsMax: 99 })).toBeUndefined();
+  expect(indexed).not.toHaveBeenCalled();
+  expect(await store.targets({ ...selector, targetsMax: 101 })).toHaveLength(101);
+});
+
+it("keeps the pages of exported small hosts within the size of its cache", async () => {
+  const cacheBytes = 16 * 2 ** 20;
+  const store = await openStore(await temporaryDirectory(), { options: { cacheBytes } });
+  await store.write(devices(24_000));
+  await store.pack(allTime.endMs);
+  const partitions = await collect(store.partitions());
+  const before = await liveHeapBytes();
+  for (const partition of partitions.filter((_, i) => i % 50 === 0)) await collect(store.pieces(partition));
+  expect((await liveHeapBytes()) - before).toBeLessThan(1.25 * cacheBytes);
 });

@@ -107,7 +107,7 @@ export class Contents {
   /** Reads the hosts that the catalogue has evicted. */
   readonly stored: StoredHosts;
   readonly segments: SegmentList;
-  readonly partitionCache: PartitionCache = new PartitionCache();
+  readonly partitionCache: PartitionCache;
   readonly merger: Merger;
   readonly deleter: Deleter;
   readonly retirer: Retirer;
@@ -177,6 +177,7 @@ export class Contents {
         cursor!,
       );
     this.#session = session;
+    this.partitionCache = new PartitionCache(options.cacheBytes);
     const sharing = session ?? unshared;
     const logDeps = {
       ...options,

@@ -15,7 +15,9 @@ import { seriesOf } from "../segments/series-parts.ts";
 /** The memory of the hosts of one pass. A host that takes more is read partition by partition instead. */
 const memoryBytesMax = 8 * 1024 * 1024;
 /** The approximate memory of an extent, beyond its bytes. */
-const extentBytes = 250;
+const extentBytes = 350;
+/** The same for a host: its buffer with two views, its labels and its time sets. In a small host, that is most of the memory. */
+const hostBytes = 1_200;
 /** Loading yields to the event loop after hosts with this much memory. */
 const turnBytes = 128 * 1024;
 
@@ -72,7 +74,7 @@ export class HostPages {
     const fitting = [...search.hosts()].filter((found) => {
       if (!wanted.has(found.hostId)) return false;
       const extents = search.extentsOf(found);
-      const bytes = sizeOf(extents) + extentBytes * extents.length;
+      const bytes = hostBytes + sizeOf(extents) + extentBytes * extents.length;
       if (bytes > bytesLeft) return false;
       bytesLeft -= bytes;
       spans.add(extents[0]!.place.fileBlock);
@@ -120,7 +122,7 @@ export class HostPages {
     return new HostPages(
       kept,
       readTimes(place.host, keep(times), place.hours),
-      size + extentBytes * kept.length,
+      hostBytes + size + extentBytes * kept.length,
     );
   }
 

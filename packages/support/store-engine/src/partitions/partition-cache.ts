@@ -9,8 +9,11 @@ import { visibleHours } from "../segments/visibility.ts";
 import { foldedPiece } from "./folded-piece.ts";
 import { HostPages } from "./host-pages.ts";
 
-/** The memory for the pages of the hosts that were exported last. Several peers copy several hosts at a time. */
-const pagesBytesMax = 32 * 1024 * 1024;
+/**
+ * The bounds of the memory for the pages of the hosts that were exported last. Several peers copy several hosts at a time, and each host
+ * may be in many segments.
+ */
+const pagesBytes = { min: 16 * 1024 * 1024, max: 32 * 1024 * 1024 } as const;
 /**
  * Neighbouring hosts share blocks, so they are read together, up to one of these numbers of hosts and bytes of the file. Small hosts take
  * up to thirty times as much in memory as in the file.
@@ -19,8 +22,8 @@ const neighboursMax = [
   { hosts: 8, bytes: 3 * 1024 * 1024 },
   { hosts: 256, bytes: 192 * 1024 },
 ] as const;
-/** A search decodes all indexes of a segment, which in a large fleet exceed their cache. One search therefore serves many reads. */
-const searches = { reads: 8, bytesMax: 16 * 1024 * 1024 } as const;
+/** A search decodes all indexes of a segment, which in a large fleet exceed their cache. One search therefore serves many reads. Their memory is a share of that for pages. */
+const searches = { reads: 8, share: 1 / 2 } as const;
 /** Checksums of later hours are precomputed up to this many samples. A peer waits for up to twenty checksums at a time. */
 const checksumSamplesMax = 500_000;
 /** The fixed size of a cache entry, which also counts if no host could be loaded. */
@@ -41,15 +44,21 @@ export class PartitionCache {
   #searches = new WeakMap<Segment, Map<number, Promise<Search>>>();
   /** The expiry under which the entries of each segment were computed. */
   readonly #expiries = new WeakMap<Segment, Expiry | undefined>();
-  #limit = new FifoCache(pagesBytesMax);
-  #searchLimit = new FifoCache(searches.bytesMax);
+  #limit: FifoCache;
+  #searchLimit: FifoCache;
+
+  /** @param cacheBytes - the size of the store's cache for indexes, which follows the size of its memory */
+  constructor(cacheBytes: number) {
+    this.#limit = new FifoCache(Math.min(Math.max(cacheBytes, pagesBytes.min), pagesBytes.max));
+    this.#searchLimit = new FifoCache(searches.share * this.#limit.bytesMax);
+  }
 
   /** Frees the memory of the pages, which are only of use while a copy is under way. */
   dropPages(): void {
     this.#pages = new WeakMap();
     this.#searches = new WeakMap();
-    this.#searchLimit = new FifoCache(searches.bytesMax);
-    this.#limit = new FifoCache(pagesBytesMax);
+    this.#searchLimit = new FifoCache(this.#searchLimit.bytesMax);
+    this.#limit = new FifoCache(this.#limit.bytesMax);
   }
 
   /** Returns the pieces that some pinned segments have of a partition. Its neighbours and the other hours of its host cost no further reads. */

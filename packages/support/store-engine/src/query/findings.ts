@@ -47,15 +47,26 @@ export class Findings implements SeriesNumbers {
   readonly #heads: NumberTable;
   readonly #parts: HeadHosts[] = [];
   readonly #hold: ((bytes: number) => void) | undefined;
+  readonly #targetsMax: number;
   #heldBytes = 0;
 
   /** @param hold - called with the memory that the findings take */
-  constructor(range: TimeRange, hold: ((bytes: number) => void) | undefined) {
+  constructor(
+    range: TimeRange,
+    hold: ((bytes: number) => void) | undefined,
+    targetsMax: number = Number.POSITIVE_INFINITY,
+  ) {
     this.#hold = hold;
+    this.#targetsMax = targetsMax;
     this.targets = new TargetTable(hold);
     this.extents = new FoundExtents(range, hold);
     this.#states = new NumberTable(Object.keys(ofTarget).length, hold);
     this.#heads = new NumberTable(Object.keys(ofHead).length, hold);
+  }
+
+  /** Whether the caller has no use for the result, so that the search can end. */
+  get hasTooMany(): boolean {
+    return this.size > this.#targetsMax;
   }
 
   /** Charges the shapes that were numbered since the last call, and some further memory. */

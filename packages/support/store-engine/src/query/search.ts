@@ -27,6 +27,8 @@ export interface FoundSeries {
 export interface SearchOptions {
   /** Finds only the targets. Unless the selector is approximate, they are exactly those with samples in the range. */
   readonly isForTargets?: boolean;
+  /** Lets the search end once it has found more targets than this. */
+  readonly targetsMax?: number | undefined;
   /** Collects the values or the names of labels instead of the series. */
   readonly values?: ShapeCollector;
   /** Called before the search allocates memory for what it has found. */
@@ -57,9 +59,9 @@ export class Search {
   /** @throws {StoreError} STORE_MATCHER_INVALID */
   constructor(
     selector: ShardedSelector & { readonly range: TimeRange },
-    { isForTargets = false, values, hold }: SearchOptions = {},
+    { isForTargets = false, targetsMax = Number.POSITIVE_INFINITY, values, hold }: SearchOptions = {},
   ) {
-    this.#found = new Findings(selector.range, hold);
+    this.#found = new Findings(selector.range, hold, targetsMax);
     this.missing = this.#found.missing;
     this.#isForTargets = isForTargets;
     this.#isApproximate = selector.isApproximate === true;
@@ -91,8 +93,9 @@ export class Search {
     return this.#found.decodeTargets(this.#found.numbers());
   }
 
-  get targetCount(): number {
-    return this.#found.size;
+  /** Whether the search has ended early, because it has found more than `targetsMax` targets. */
+  get hasTooMany(): boolean {
+    return this.#found.hasTooMany;
   }
 
   /** Returns the names of the labels of {@link targets}. */
@@ -256,6 +259,7 @@ export class Search {
     const filter = this.#filter;
     const found = this.#found;
     for (const part of parts) {
+      if (found.hasTooMany) return;
       // All queries share the index, so building it does not make this one long.
       for (const series of part.update(filter)) if (pace.isSpent(indexWork * series)) await pace.breathe(0);
       const wanted = { ...request, filter, hold: found.hold };

@@ -72,6 +72,7 @@ export class SegmentSearch {
     const { names } = this.#filter;
     // In order of windows, the pages of a series are nearly always found in order of time.
     for (const segment of segments.toSorted((a, b) => a.info.startHour - b.info.startHour)) {
+      if (this.#found.hasTooMany) return;
       if (names !== undefined && !segment.isDamaged) {
         if (segment.file.lacksAll(names)) continue;
         const excerpt = segment.file.excerptOf(names);
@@ -174,7 +175,7 @@ export class SegmentSearch {
     const labels = directory instanceof Directory ? directory.labels : undefined;
     const takesAll = this.#filter.takesAllShapesOf(labels) && this.#values === undefined && !isHidden;
     const skipsShapes = this.#isForTargets && takesAll && labels !== undefined;
-    for (let begin = 0, next = 0; begin < spans.length; begin = next) {
+    for (let begin = 0, next = 0; begin < spans.length && !this.#found.hasTooMany; begin = next) {
       next = endOfBatch(spans, begin);
       const some = spans.slice(begin, next);
       const groups = skipsShapes

@@ -82,11 +82,10 @@ export async function listTargets(
   if (!selector.isApproximate && view.segments.some(({ tombstones }) => tombstones.length > 0))
     return undefined;
   using held = new HeldMemory(selector.memory);
-  const search = await searchIn(view, selector, { isForTargets: true, hold: held.hold });
+  const { targetsMax } = selector;
+  const search = await searchIn(view, selector, { isForTargets: true, targetsMax, hold: held.hold });
   for (const reason of search.missing) deps.noteUnreadable(reason);
-  return search.targetCount > (selector.targetsMax ?? Number.POSITIVE_INFINITY)
-    ? undefined
-    : search.targets(selector);
+  return search.hasTooMany ? undefined : search.targets(selector);
 }
 
 /** Lists the values of a label in {@link listSeries}. @returns undefined if deleted or expired samples may hide one of them */
