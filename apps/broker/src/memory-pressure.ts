@@ -1,4 +1,4 @@
-import { oldGenerationPressure, oldGenerationUse } from "@mon/base/node";
+import { areLongQueriesPaused, oldGenerationPressure, oldGenerationUse } from "@mon/base/node";
 import { heapUseMax } from "@mon/query-node";
 import { alignedInterval, memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
 import { beginReturningCollection } from "./garbage-collection.ts";
@@ -38,7 +38,7 @@ export class MemoryPressure {
   /**
    * Returns whether to start a collection now. Call it four times a second.
    *
-   * @param isHeapFull - whether queries are being refused, perhaps only for the garbage of those that were ended
+   * @param isHeapFull - whether queries are being paused or refused, perhaps only for garbage
    */
   shouldCollect(privateBytes: number, isHeapFull = false): boolean {
     const limitBytes = this.#limitBytes;
@@ -61,20 +61,18 @@ export class MemoryPressure {
 const queriesShareMax = 0.95;
 let limitBytes: number | undefined;
 
-/** Returns the used share of the heap, or its equivalent if the whole process is closer to its limit. */
+/** Returns the used share of the heap, or one that ends all queries but rules if the whole process is close to its limit. */
 export function memoryUse(): number {
   limitBytes ??= memoryLimitBytes();
-  return Math.max(
-    oldGenerationPressure(),
-    (heapUseMax * privateMemoryBytes()) / (queriesShareMax * limitBytes),
-  );
+  const isNearLimit = privateMemoryBytes() > queriesShareMax * limitBytes;
+  return Math.max(oldGenerationPressure(), isNearLimit ? heapUseMax.rules : 0);
 }
 
 /** Checks the memory of this process regularly, and starts a collection when it is under pressure. */
 export function returnMemoryUnderPressure(): void {
   const pressure = new MemoryPressure(memoryLimitBytes());
   alignedInterval(() => {
-    if (pressure.shouldCollect(privateMemoryBytes(), oldGenerationUse() > heapUseMax))
-      beginReturningCollection();
+    const isHeapFull = areLongQueriesPaused() || oldGenerationUse() > heapUseMax.unpaused;
+    if (pressure.shouldCollect(privateMemoryBytes(), isHeapFull)) beginReturningCollection();
   }, checkMs);
 }

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { nextQueryTurn } from "@mon/base/node";
+import { areLongQueriesPaused, nextQueryTurn } from "@mon/base/node";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { dispatcherOf } from "../src/queries/evaluate-task.ts";
@@ -139,7 +139,7 @@ it("serves the reads of other brokers while queries hold all the memory, but not
 });
 
 it("lets only small queries run while the memory is nearly full", () => {
-  let heapUse = 0.9;
+  let heapUse = 0.91;
   const state = { total: new Int32Array(new SharedArrayBuffer(4)), bytesMax: 100 * MiB, isRule: true };
   const meter = new QueryMeter(state, () => heapUse);
   meter.hold(3 * MiB);
@@ -171,8 +171,34 @@ it("ends running queries when the heap is nearly full, and rules only when that 
     await vi.advanceTimersByTimeAsync(100);
     return errors.splice(0);
   };
-  expect(await endedAt(0.84)).toEqual([]);
-  expect(await endedAt(0.86)).toEqual(["query 503 the broker's memory is nearly full"]);
+  expect(await endedAt(0.89)).toEqual([]);
+  expect(await endedAt(0.91)).toEqual(["query 503 the broker's memory is nearly full"]);
   expect(await endedAt(0.93)).toEqual(["rule 503 the broker's memory is nearly full"]);
   expect(vi.getTimerCount()).toBe(0);
+});
+
+it("pauses long queries while the heap may be full of their garbage, and ends them if no room is made", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let heapUse = 0;
+  const runner = new QueryRunner({
+    limiter: new ConcurrencyLimiter(4, "queries"),
+    draining: new AbortController().signal,
+    limits: { samplesMax: 1e6 },
+    heapUse: () => heapUse,
+  });
+  const query = runner.begin({ api: "query", text: "", timeoutMs: 60_000 });
+  const running = query.run(({ signal }) => once(signal, "abort")).catch((error: Error) => error.message);
+  const stateAfter = async (use: number, ms: number): Promise<string> => {
+    heapUse = use;
+    await vi.advanceTimersByTimeAsync(ms);
+    return `${query.signal.aborted ? "ended" : "alive"}, ${areLongQueriesPaused() ? "paused" : "unpaused"}`;
+  };
+  expect(await stateAfter(0.84, 100)).toBe("alive, unpaused");
+  expect(await stateAfter(0.86, 100)).toBe("alive, paused");
+  expect(await stateAfter(0.82, 9_000)).toBe("alive, paused");
+  expect(await stateAfter(0.79, 100)).toBe("alive, unpaused");
+  expect(await stateAfter(0.86, 9_000)).toBe("alive, paused");
+  expect(await stateAfter(0.82, 2_000)).toBe("ended, unpaused");
+  expect(await running).toContain("memory is nearly full");
 });

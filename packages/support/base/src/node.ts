@@ -11,7 +11,13 @@ export { oldGenerationPressure, oldGenerationUse } from "./node/heap-use.ts";
 export { isPoolBlocked } from "./node/is-pool-blocked.ts";
 export { latestWithin } from "./node/latest-within.ts";
 export { makeDirectory } from "./node/make-directory.ts";
-export { nextBackgroundTurn, nextQueryTurn, registerQuery } from "./node/query-turns.ts";
+export {
+  areLongQueriesPaused,
+  nextBackgroundTurn,
+  nextQueryTurn,
+  pauseLongQueries,
+  registerQuery,
+} from "./node/query-turns.ts";
 export { replaceFile } from "./node/replace-file.ts";
 export { restrictDirectory } from "./node/restrict-directory.ts";
 export { syncDirectory, syncDirectorySync } from "./node/sync-directory.ts";

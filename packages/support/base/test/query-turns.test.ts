@@ -57,6 +57,24 @@ describe("QueryTurns", () => {
     expect(ran.join("")).toBe(`${"q".repeat(15)}bqqqbb`);
   });
 
+  it("pauses only long queries, and lets the loop sleep meanwhile", async () => {
+    const { turns, start, loop, ran, immediates } = setUp();
+    const [query, rule] = [newSignal(), newSignal()];
+    turns.register(query, {});
+    turns.register(rule, { isRule: true });
+    const count = 2 * shortTurnsMax;
+    const turnsOf = (): number[] => [..."qrf"].map((name) => ran.filter((one) => one === name).length);
+    const pause = turns.pause();
+    void start("q", count, query);
+    void start("r", count, rule);
+    void start("f", count, newSignal());
+    await loop(4 * count);
+    expect([turnsOf(), immediates]).toEqual([[shortTurnsMax - 1, count, count], []]);
+    pause[Symbol.dispose]();
+    await loop(count);
+    expect(turnsOf()).toEqual([count, count, count]);
+  });
+
   it("runs rules, then short queries, then long ones", async () => {
     const { turns, start, loop, ran } = setUp();
     void start("long", 100, newSignal());

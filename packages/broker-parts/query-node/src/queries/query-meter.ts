@@ -43,12 +43,19 @@ export class QueryMeter implements MemoryAccount, Disposable {
   #spareBytes = 0;
   #isClosed = false;
   readonly #heapUse: (furtherBytes: number) => number;
+  readonly #useMax: number;
 
-  /** Without `counters`, it starts a new account. */
+  /**
+   * Without `counters`, it starts a new account.
+   *
+   * @param useMax - the share of this thread's heap above which memory is refused
+   */
   constructor(
     { counters = new SharedArrayBuffer(24), ...rest }: Omit<MeterState, "counters"> & Partial<MeterState>,
     heapUse: (furtherBytes: number) => number = oldGenerationPressure,
+    useMax: number = heapUseMax.paused,
   ) {
+    this.#useMax = useMax;
     this.#heapUse = heapUse;
     this.state = { counters, ...rest };
     this.#units = new Int32Array(counters, 0, 2);
@@ -111,7 +118,7 @@ export class QueryMeter implements MemoryAccount, Disposable {
       );
       throw this.refusal;
     }
-    if (own * unitBytes > guaranteedBytes && this.#heapUse(units * unitBytes) > heapUseMax) {
+    if (own * unitBytes > guaranteedBytes && this.#heapUse(units * unitBytes) > this.#useMax) {
       this.refusal = heapFull();
       throw this.refusal;
     }

@@ -179,9 +179,11 @@ export class RunningQuery implements Disposable {
   #setDeadline(): () => void {
     const timer = setTimeout(() => this.#abort.abort(timedOut), this.call.timeoutMs);
     const unfollow = this.call.ignoresDraining ? undefined : follow(this.#deps.draining, this.#abort);
-    const unwatch = watchHeap(this.#deps.heapUse, this.call.isRule ?? false, () => {
-      if (this.state !== "waiting") this.#abort.abort(heapFull());
-    });
+    const unwatch = watchHeap(
+      () => (this.state === "waiting" ? 0 : this.#deps.heapUse()),
+      { isRule: this.call.isRule ?? false, signal: this.signal },
+      () => this.#abort.abort(heapFull()),
+    );
     return () => {
       clearTimeout(timer);
       unwatch();

@@ -6,6 +6,7 @@ import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import type { Divide, PartResult } from "@mon/promql/internal";
 import type { Querier } from "@mon/store/internal";
 import { HostSeriesSource } from "../series/host-series-source.ts";
+import { heapUseMax } from "./heap-guard.ts";
 import { packedBytes, packSeries, unpackSeries } from "./packed-series.ts";
 import { PortCalls, prefetched } from "./port-calls.ts";
 import { QueryMeter } from "./query-meter.ts";
@@ -65,7 +66,8 @@ export class WorkerServer {
 
   async #run(request: TaskRequest, transfer: ArrayBuffer[]): Promise<TaskResponse> {
     const { taskId, name, input, samplesMax } = request;
-    const meter = new QueryMeter(request.meter);
+    // Only the main thread pauses its queries.
+    const meter = new QueryMeter(request.meter, undefined, heapUseMax.unpaused);
     const shard = "shard" in input ? input.shard : undefined;
     const task: RunningTask = { taskId, shard, cancel: new AbortController(), meter, missing: new Set() };
     const { signal } = task.cancel;

@@ -39,6 +39,8 @@ const oldestEvery = 16;
 
 interface Query extends QueryTurnOptions {
   turns: number;
+  /** False for other work that takes turns, such as a flush. */
+  readonly isRegistered?: boolean;
   /** Its rank while it is long. Each quantum puts it behind all others. */
   longRank?: number;
 }
@@ -58,6 +60,9 @@ export class QueryTurns {
   readonly #queries = new WeakMap<AbortSignal, Query>();
   /** The oldest is first. The callers' limits on concurrent queries bound its length. */
   readonly #waiting: Waiter[] = [];
+  /** The long queries that wait for the end of all pauses. */
+  readonly #paused: Waiter[] = [];
+  #pauses = 0;
   #isScheduled = false;
   #given = 0;
   #lastRank: number = ranks.short;
@@ -70,11 +75,31 @@ export class QueryTurns {
   }
 
   register(signal: AbortSignal, options: QueryTurnOptions): void {
-    this.#queries.set(signal, { ...options, turns: 0 });
+    this.#queries.set(signal, { ...options, turns: 0, isRegistered: true });
   }
 
   next(signal: AbortSignal | undefined, cost: number): Promise<void> {
-    return this.#wait(signal === undefined ? this.#lastRank : this.#charge(signal, cost));
+    if (signal === undefined) return this.#wait(this.#lastRank);
+    const rank = this.#charge(signal, cost);
+    if (this.isPaused && rank > ranks.short && this.#queries.get(signal)!.isRegistered && !signal.aborted)
+      return new Promise((resume) => void this.#paused.push({ rank, resume }));
+    return this.#wait(rank);
+  }
+
+  get isPaused(): boolean {
+    return this.#pauses > 0;
+  }
+
+  pause(): Disposable {
+    this.#pauses++;
+    return { [Symbol.dispose]: () => this.#endPause() };
+  }
+
+  /** Each paused query gets a turn even if other pauses continue, because it may have been aborted. */
+  #endPause(): void {
+    this.#pauses--;
+    this.#waiting.push(...this.#paused.splice(0));
+    if (!this.#isScheduled) this.#schedule();
   }
 
   nextInBackground(): Promise<void> {
@@ -142,6 +167,15 @@ export function nextQueryTurn(signal?: AbortSignal, cost = 1): Promise<void> {
  */
 export function nextBackgroundTurn(): Promise<void> {
   return turns.nextInBackground();
+}
+
+/** Gives the registered long queries of this thread no turns, except for rules, until the result is disposed. Dispose it once. */
+export function pauseLongQueries(): Disposable {
+  return turns.pause();
+}
+
+export function areLongQueriesPaused(): boolean {
+  return turns.isPaused;
 }
 
 /** Sets how the query with this signal is scheduled on this thread. */
