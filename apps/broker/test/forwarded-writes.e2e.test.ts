@@ -61,13 +61,19 @@ it.each(["embedded stores", "a shared Redis"])(
 
     // What was forwarded to a paused owner waits in its socket, and must not undo a delete when it resumes.
     c.signal("SIGSTOP");
-    const doomed = scrapeAt(startMs, 1).map((one) => ({ ...one, labels: { ...one.labels, __name__: "doomed" } }));
+    const doomed = scrapeAt(startMs, 1).map((one) => ({
+      ...one,
+      labels: { ...one.labels, __name__: "doomed" },
+    }));
     const small = doomed.filter(({ labels }) => labels.core === "0").slice(0, 30);
     const stored = async (broker: BrokerProcess, series: readonly SentSeries[]) =>
       await vi.waitFor(async () => expect(await post(broker, series)).toEqual([204, ""]), waiting);
     await Promise.all([stored(a, doomed), stored(b, small)]);
     const remove = `${a.httpUrl}/api/v1/admin/tsdb/delete_series?match[]=doomed`;
-    await vi.waitFor(async () => expect((await fetch(remove, { method: "POST" })).status).toBe(204), { ...waiting, timeout: 120_000 });
+    await vi.waitFor(async () => expect((await fetch(remove, { method: "POST" })).status).toBe(204), {
+      ...waiting,
+      timeout: 120_000,
+    });
     c.signal("SIGCONT");
     await cluster.settled(ids);
     await scrape(c);

@@ -1,7 +1,11 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { ClusterPeers } from "../peers/cluster-peers.ts";
 
-export type KnownPeers = Pick<ClusterPeers, "isHeard" | "newestEpoch">;
+/** What heartbeats say about the other members. */
+export interface KnownPeers {
+  isHeard(nodeId: string): boolean;
+  /** The newest epoch of the ring that any member is known to have. */
+  readonly newestEpoch: number;
+}
 
 /**
  * Checks that a forwarded message is not outdated. After a pause or a partition, it can arrive long after its sender has stored the samples
