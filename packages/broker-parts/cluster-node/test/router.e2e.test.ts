@@ -1,4 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { systemClock } from "@mon/base/node";
 import { emptyClusterState, type RingState, ringOf } from "@mon/cluster";
@@ -284,6 +284,8 @@ it.concurrent("a broker without room for another's reports refuses them, and the
   brokers.store.held.set("b", gate.promise);
   // A flush larger than the whole budget is sent when nothing else is in flight.
   const first = brokers.report("a", theirs.slice(0, 1));
+  // Reports of one turn would share a message.
+  await nextTurn();
   const second = await brokers.report("a", theirs.slice(1, 2));
   expect(second).toMatchObject({
     reportsStored: 0,
