@@ -230,7 +230,8 @@ it("R25: a partition that is flushed after its manifest was made is handed off b
     },
   });
   const handoff = handoffOf(bench, stranger);
-  expect(await bench.settle(handoff.sweep())).toMatchObject({ pieces: 0, kept: 1 });
+  const reasons = [`${first} did not acknowledge the 1 pieces of the manifest: its receipts name 0`];
+  expect(await bench.settle(handoff.sweep())).toEqual({ partitions: 0, pieces: 0, kept: 1, reasons });
   bench.instead.clear();
   expect(await bench.settle(handoff.sweep())).toEqual({ partitions: 1, pieces: 1, kept: 0, reasons: [] });
   const holders = [first, second, stranger].filter((id) => bench.broker(id).store.has(fragment));
