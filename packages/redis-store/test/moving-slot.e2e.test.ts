@@ -33,8 +33,8 @@ function openUncached(prefix: string): Promise<RedisStore> {
   });
 }
 
-async function keysOf(pattern: string): Promise<string[]> {
-  const found = await Promise.all(deployment.servers.map((server) => admin(server, "KEYS", pattern)));
+async function keysOf(pattern: string, { servers } = deployment): Promise<string[]> {
+  const found = await Promise.all(servers.map((server) => admin(server, "KEYS", pattern)));
   return [...new Set((found as Uint8Array[][]).flat().map(textOf))];
 }
 
@@ -413,3 +413,37 @@ test("a store does not create its manifest or records again, even if a repair be
   expect(await whenAvailable(() => valuesOf(first))).toEqual({ "h a": [0, 1] });
   expect(await first.lossRecords()).toEqual([]);
 }, 120_000);
+
+test.each(["journal", "manifest", "blob"])(
+  "a repair that begins before a store has seen the move of a %s key loses nothing, and records no loss (P3, P5)",
+  async (kind) => {
+    const own = await startOwnCluster();
+    const deps = { servers: optionsOf(own), options: { chunkCacheBytesMax: 0 } };
+    const [writer, reader] = [await openStore(deps), await openStore(deps)];
+    await store(writer, report("h", nowMs, { a: 0 }));
+    await writer.pack(allTime.endMs);
+    await store(writer, report("h", nowMs + 1, { a: 1 }));
+    const keys = await keysOf(`monitor:${kind}:*`, own);
+    const tag = /\{(.*)\}/.exec(keys[0]!)![1]!;
+    const migration = migrationOf(own, writer.servers!, tag);
+    await migration.begin();
+    const { source, target } = migration;
+    const moved = keys.filter((key) => key.includes(`{${tag}}`));
+    await admin(source, "MIGRATE", "127.0.0.1", String(target.port), "", "0", "5000", "KEYS", ...moved);
+    await admin(source, "CLUSTER", "SETSLOT", String(slotOf(tag)), "STABLE");
+
+    const next = report("h", nowMs + 2, { a: 2 });
+    const [written] = await writer.write([next]);
+    await valuesOf(reader).catch(() => {});
+    await writer.checkForLosses().catch(() => {});
+    await fixCluster(source);
+    if (written!.status !== "stored")
+      await until("a write", async () => (await writer.write([next]))[0]!.status === "stored");
+    for (const one of [writer, reader, await whenAvailable(() => openStore(deps))]) {
+      expect(await whenAvailable(() => valuesOf(one))).toEqual({ "h a": [0, 1, 2] });
+      await whenAvailable(() => one.checkForLosses());
+      expect(await one.lossRecords()).toEqual([]);
+    }
+  },
+  120_000,
+);

@@ -99,6 +99,21 @@ export class BinaryCommands {
     return repliesOf(await this.#servers.read([{ ...this.#batchOf(tag, commands), isTransient: true }]));
   }
 
+  /**
+   * As {@link read}, for keys that should exist. If the replies show that one does not, it asks again, and then fails if a repair of the slot
+   * hides that key. The first read has no such check, because the check would copy each value through a script.
+   */
+  async readKnown(
+    tag: string,
+    commands: readonly BinaryCommand[],
+    isComplete: (replies: readonly Reply[]) => boolean,
+  ): Promise<readonly Reply[]> {
+    const replies = await this.read(tag, ...commands);
+    if (isComplete(replies)) return replies;
+    const batch = { ...this.#batchOf(tag, commands), isTransient: true, expectsKeys: true };
+    return repliesOf(await this.#servers.read([batch]));
+  }
+
   /** As {@link sendUnlessSplit}, for a command that only reads. */
   async readUnlessSplit(tag: string, command: BinaryCommand): Promise<Reply | undefined> {
     const batch = { ...this.#batchOf(tag, [command]), isTransient: true, ...severalKeys };

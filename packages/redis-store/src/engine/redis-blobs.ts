@@ -83,12 +83,10 @@ export class RedisBlobs implements Blobs, BlobParts {
       silentMsMax === undefined
         ? undefined
         : await commands.readReplica(placeOfBlob(name), silentMsMax, ...reads);
-    const isWhole = pieces
-      .flat()
-      .every(({ length }, i) => (copied?.[i] as Uint8Array | undefined)?.length === length);
-    const replies = [
-      ...((isWhole ? copied! : await commands.read(placeOfBlob(name), ...reads)) as readonly Uint8Array[]),
-    ];
+    const isWhole = (found: readonly unknown[] | undefined): boolean =>
+      pieces.flat().every(({ length }, i) => (found?.[i] as Uint8Array | undefined)?.length === length);
+    const found = isWhole(copied) ? copied! : await commands.readKnown(placeOfBlob(name), reads, isWhole);
+    const replies = [...(found as readonly Uint8Array[])];
     return pieces.map((ofRange) => joined(ofRange, replies.splice(0, ofRange.length)));
   }
 
@@ -125,11 +123,9 @@ export class RedisBlobs implements Blobs, BlobParts {
   async isWhole(name: string, bytes: number): Promise<boolean> {
     const { commands, keys } = this.#access;
     const length = Math.ceil(bytes / partBytes);
-    const found = await commands.read(
-      placeOfBlob(name),
-      ...Array.from({ length }, (_, i) => ["EXISTS", keys.blobPart(name, i)]),
-    );
-    return !found.includes(0);
+    const checks = Array.from({ length }, (_, i) => ["EXISTS", keys.blobPart(name, i)]);
+    const hasAll = (found: readonly unknown[]): boolean => !found.includes(0);
+    return hasAll(await commands.readKnown(placeOfBlob(name), checks, hasAll));
   }
 
   async stat(name: string): Promise<{ bytes: number; modifiedMs: number }> {
