@@ -6,7 +6,7 @@ import type { ByteBudget } from "@mon/intake";
 import type { ForwardSeriesRequest, ForwardSeriesResponseSchema, SeriesSender } from "@mon/proto/internal";
 import { MessageBuffers, peerMessageBytesMax } from "@mon/rpc";
 import type { PeerGate } from "../peers/peer-gate.ts";
-import { assertAwaited, type KnownPeers } from "./assert-awaited.ts";
+import { assertNotOutdated, type KnownPeers } from "./outdated-messages.ts";
 
 type Response = MessageInitShape<typeof ForwardSeriesResponseSchema>;
 
@@ -55,7 +55,7 @@ export async function takeSeries(
   context: HandlerContext,
 ): Promise<Response> {
   gate.assertMember(context, nodeId);
-  assertAwaited(peers, { nodeId, ringEpoch });
+  assertNotOutdated(peers, { nodeId, ringEpoch });
   const size = sizes.reduce((sum, each) => sum + each, 0);
   if (size > peerMessageBytesMax || sizes.length !== senders.length)
     throw new ConnectError(

@@ -2,7 +2,7 @@ import type { ConnectRouter } from "@connectrpc/connect";
 import { FlushService, PeerService } from "@mon/proto/internal";
 import { peerMessageBytesMax } from "@mon/rpc";
 import { storeCopies } from "../copies/replica-service.ts";
-import type { KnownPeers } from "../forwarding/assert-awaited.ts";
+import type { KnownPeers } from "../forwarding/outdated-messages.ts";
 import { takeSeries } from "../forwarding/series-messages.ts";
 import { takeForwarded } from "../shared-store/forwarding.ts";
 import { createFlushService } from "./flush-service.ts";

@@ -4,7 +4,7 @@ import type { ClusterState } from "@mon/cluster";
 import type { ForwardRequest, ForwardResponseSchema } from "@mon/proto/internal";
 import { epochOf } from "@mon/replication";
 import type { Fragment, WriteFate } from "@mon/store";
-import { assertAwaited, type KnownPeers } from "../forwarding/assert-awaited.ts";
+import { assertNotOutdated, type KnownPeers } from "../forwarding/outdated-messages.ts";
 import { type FlushStream, refusalOf } from "../peers/flush-stream.ts";
 import {
   fateMessages,
@@ -62,12 +62,12 @@ export async function takeForwarded(
 ): Promise<MessageInitShape<typeof ForwardResponseSchema>> {
   gate.assertMember(context, nodeId);
   if (hops !== 1) throw new ConnectError(`expected one hop, got ${hops}`, Code.InvalidArgument);
-  assertAwaited(peers, { nodeId, ringEpoch });
+  assertNotOutdated(peers, { nodeId, ringEpoch });
   const fragments = messages.map(fragmentFromMessage);
   const fates = take(fragments, sizeOf(fragments), Number(ringEpoch));
   if (fates === undefined)
     throw new ConnectError("no room for more reports of other brokers", Code.ResourceExhausted);
   const results = await fates;
-  if (results.some(({ status }) => status === "retry")) assertAwaited(peers, { nodeId, ringEpoch });
+  if (results.some(({ status }) => status === "retry")) assertNotOutdated(peers, { nodeId, ringEpoch });
   return { fates: fateMessages(results), ringEpoch: BigInt(member.state.ring.epoch) };
 }

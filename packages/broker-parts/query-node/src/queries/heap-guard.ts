@@ -9,8 +9,11 @@ import { ApiError } from "../api-error.ts";
  * therefore pause first, so that the next collection shows what is live.
  */
 export const heapUseMax = {
+  /** Paused queries resume below this. */
   resumed: 0.8,
+  /** Long queries pause above this. */
   unpaused: 0.85,
+  /** Queries are ended above this, even if they have paused. */
   paused: 0.9,
   /** Rules are ended only if ending the other queries has not helped. */
   rules: 0.92,

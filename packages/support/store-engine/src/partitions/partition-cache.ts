@@ -22,7 +22,10 @@ const neighboursMax = [
   { hosts: 8, bytes: 3 * 1024 * 1024 },
   { hosts: 256, bytes: 192 * 1024 },
 ] as const;
-/** A search decodes all indexes of a segment, which in a large fleet exceed their cache. One search therefore serves many reads. Their memory is a share of that for pages. */
+/**
+ * A search decodes all indexes of a segment, which in a large fleet exceed their cache. One search therefore serves many reads. Cached
+ * searches may take a share of the memory that cached pages may.
+ */
 const searches = { reads: 8, share: 1 / 2 } as const;
 /** Checksums of later hours are precomputed up to this many samples. A peer waits for up to twenty checksums at a time. */
 const checksumSamplesMax = 500_000;

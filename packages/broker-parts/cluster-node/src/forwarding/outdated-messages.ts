@@ -13,7 +13,7 @@ export interface KnownPeers {
  *
  * @throws {ConnectError} ABORTED, after which a sender that still waits stores the samples itself
  */
-export function assertAwaited(
+export function assertNotOutdated(
   peers: KnownPeers,
   { nodeId, ringEpoch }: { readonly nodeId: string; readonly ringEpoch: bigint },
 ): void {
