@@ -1,6 +1,6 @@
 import { type Fragment, fragmentFromSamples, type Matcher, type SeriesSelector } from "@mon/store";
 import { allTime, LabelTally, meteredReads, textOf } from "@mon/store/internal";
-import { GenerationIndex, StoredHosts } from "@mon/store-engine/internal";
+import { GenerationIndex, SegmentFile, StoredHosts } from "@mon/store-engine/internal";
 import { describe, expect, it, vi } from "vitest";
 import { liveHeapBytes } from "../../../tools/harness/live-heap.ts";
 import type { LevelStore } from "../src/index.ts";
@@ -264,4 +264,33 @@ it("keeps the pages of exported small hosts within the size of its cache", async
   const before = await liveHeapBytes();
   for (const partition of partitions.filter((_, i) => i % 50 === 0)) await collect(store.pieces(partition));
   expect((await liveHeapBytes()) - before).toBeLessThan(1.25 * cacheBytes);
+});
+
+it("hands over hosts in order without a directory for each of them", async () => {
+  const open = async (hosts: readonly Fragment[]): Promise<LevelStore> => {
+    const store = await openStore(await temporaryDirectory());
+    for (const half of [0, 1]) {
+      await store.write(hosts.filter((_, number) => number % 2 === half));
+      await store.pack(allTime.endMs);
+    }
+    return store;
+  };
+  const source = await open(devices(4_400));
+  const target = await open(Array.from({ length: 100 }, (_, number) => device(5_000 + number)));
+  const all = await collect(source.partitions());
+  const moved = all
+    .toSorted((a, b) => (a.hostId < b.hostId ? -1 : 1))
+    .filter((_, i) => i % 29 === 0 || Math.abs(i - 4_096) < 8);
+  using directories = vi.spyOn(SegmentFile.prototype, "directory");
+  const parts = [];
+  for (const partition of moved) {
+    const ids = await collect(source.pieces(partition));
+    expect(await collect(target.pieces(partition))).toEqual([]);
+    await target.addPieces(partition, ids);
+    parts.push({ partition, ids });
+  }
+  expect(await source.removeParts(parts)).toEqual(moved.map(() => ({ removed: 1, left: 0 })));
+  expect(directories.mock.calls.length).toBeLessThan(moved.length / 4);
+  expect(await collect(source.partitions())).toHaveLength(all.length - moved.length);
+  expect(await collect(target.partitions())).toHaveLength(100 + moved.length);
 });

@@ -3,7 +3,7 @@ import type { Expiry, Piece } from "@mon/store/internal";
 import type { Search } from "../query/search.ts";
 import { FifoCache } from "../segments/fifo-cache.ts";
 import { hourOf, rangeOfWindow } from "../segments/format.ts";
-import type { HostList } from "../segments/host-list.ts";
+import type { HostSlice } from "../segments/host-slice.ts";
 import { hourBitOf, type Segment } from "../segments/segment-list.ts";
 import { visibleHours } from "../segments/visibility.ts";
 import { foldedPiece } from "./folded-piece.ts";
@@ -102,7 +102,7 @@ export class PartitionCache {
     const { segment, hour, hostIndex, hosts } = place;
     const { hours } = segment.info;
     this.#followExpiry(segment);
-    const checksums = this.#checksums.get(segment) ?? new BigUint64Array(hosts.size * hours);
+    const checksums = this.#checksums.get(segment) ?? new BigUint64Array(hosts.total * hours);
     this.#checksums.set(segment, checksums);
     const own = checksums.subarray(hostIndex * hours, (hostIndex + 1) * hours);
     if (own[hour] === 0n) {
@@ -141,7 +141,7 @@ export class PartitionCache {
   #neighboursOf(place: Place): Promise<Neighbours> {
     const { segment, hosts } = place;
     const fitting = neighboursMax.map((max) =>
-      Math.min(max.hosts, Math.floor((max.bytes * hosts.size) / segment.info.bytes)),
+      Math.min(max.hosts, Math.floor((max.bytes * hosts.total) / segment.info.bytes)),
     );
     const count = Math.max(1, ...fitting);
     return cachedGroup(this.#pages, this.#limit, place, count, async (hostIds, hold) => {
@@ -159,7 +159,7 @@ export class PartitionCache {
   }
 }
 
-/** Returns the entry for the `count` neighbouring hosts around a place. @param load - reports its memory to `hold` */
+/** Returns the entry for the `count` neighbouring hosts around a place, within its slice. @param load - reports its memory to `hold` */
 function cachedGroup<Entry>(
   cache: WeakMap<Segment, Map<number, Promise<Entry>>>,
   limit: FifoCache,
@@ -167,13 +167,14 @@ function cachedGroup<Entry>(
   count: number,
   load: (hostIds: readonly string[], hold: (bytes: number) => void) => Promise<Entry>,
 ): Promise<Entry> {
-  const first = hostIndex - (hostIndex % count);
+  const offset = hostIndex - hosts.first - ((hostIndex - hosts.first) % count);
+  const first = hosts.first + offset;
   const known = cache.get(segment) ?? new Map<number, Promise<Entry>>();
   cache.set(segment, known);
   let loading = known.get(first);
   if (loading === undefined) {
     let bytes = entryBytes;
-    loading = load([...hosts.keys(first, first + count)], (more) => {
+    loading = load(hosts.hostIds.slice(offset, offset + count), (more) => {
       bytes += more;
     });
     known.set(first, loading);
@@ -188,8 +189,7 @@ interface Place {
   /** The hour of the window. */
   readonly hour: number;
   readonly hostIndex: number;
-  /** All hosts of the segment, in order of index. */
-  readonly hosts: HostList;
+  readonly hosts: HostSlice;
 }
 
 /** Finds the segments that have a partition. @returns undefined if one of them is damaged or has tombstones */
@@ -199,7 +199,7 @@ async function placesOf(segments: readonly Segment[], partition: Partition): Pro
   const places: Place[] = [];
   for (const segment of segments) {
     const bit = hourBitOf(segment, partition);
-    const hosts = bit === 0 ? undefined : (await segment.readableDirectory())?.hosts;
+    const hosts = bit === 0 ? undefined : await segment.hostsAround(hostId);
     const host = hosts?.get(hostId);
     if (host === undefined || (visibleHours(host, segment) & bit) === 0) continue;
     if (segment.isDamaged || segment.tombstones.length > 0) return undefined;

@@ -91,8 +91,21 @@ export class HostList {
 
   /** O(log hosts). */
   get(hostId: string): SegmentHost | undefined {
+    const index = this.#search(hostId);
+    return index < 0 ? undefined : this.#at(index, hostId);
+  }
+
+  /** Returns the index of the last host whose id is not greater, or −1. */
+  lastIndexUpTo(hostId: string): number {
+    const index = this.#search(hostId);
+    return index < 0 ? ~index - 1 : index;
+  }
+
+  /** Returns the index of a host, or else the complement of the index that it would have. */
+  #search(hostId: string): number {
     const id = idBytes(hostId);
-    for (let low = 0, high = this.size; low < high; ) {
+    let low = 0;
+    for (let high = this.size; low < high; ) {
       const middle = (low + high) >>> 1;
       const order = this.#targets.compareHostId(
         this.#rows.get(middle, column.firstTarget),
@@ -100,11 +113,11 @@ export class HostList {
         0,
         hostId.length,
       );
-      if (order === 0) return this.#at(middle, hostId);
+      if (order === 0) return middle;
       if (order < 0) low = middle + 1;
       else high = middle;
     }
-    return undefined;
+    return ~low;
   }
 
   /** Returns undefined if the target's host has no samples in the segment. */

@@ -16,6 +16,7 @@ import {
   segmentDamage,
   summaryOf,
 } from "./format.ts";
+import { HostSlice } from "./host-slice.ts";
 import { KeyParser } from "./key-parser.ts";
 import { LabelBlock } from "./label-index.ts";
 import { type Encoded, memoryOf } from "./page.ts";
@@ -92,6 +93,8 @@ export class SegmentFile {
    * cached data is still evicted when idle.
    */
   readonly #excerpts = new Map<string, DirectoryExcerpt | undefined>();
+  /** By the index of their first host. They are in the cache of the file blocks, so that loading a directory does not evict them. */
+  readonly #slices = new Map<number, HostSlice>();
   #directory: Promise<Directory> | undefined;
   #checksums: Promise<SegmentChecksums> | undefined;
   /** The last directory that was loaded. While a query still holds it after its eviction, others must not load a second copy. */
@@ -229,6 +232,21 @@ export class SegmentFile {
     else this.#caches.excerpts.add(excerpt.memoryBytes + key.length, deleting(this.#excerpts, [key]));
   }
 
+  /** Returns the slice that covers a host, if it is still cached. */
+  sliceOf(hostId: string): HostSlice | undefined {
+    this.#idleSinceMs = undefined;
+    for (const slice of this.#slices.values()) if (slice.covers(hostId)) return slice;
+    return undefined;
+  }
+
+  /** Caches the slice of the directory that covers a host. */
+  cacheSlice(directory: Directory, hostId: string): HostSlice {
+    const slice = new HostSlice(directory, hostId);
+    this.#slices.set(slice.first, slice);
+    this.#caches.fileBlocks.add(slice.memoryBytes, deleting(this.#slices, [slice.first]));
+    return slice;
+  }
+
   /** Evicts the file if it has not been read for a while. The idle time is measured between calls, so call this regularly. */
   evictIfIdle(nowMs: number): void {
     this.#idleSinceMs ??= nowMs;
@@ -240,6 +258,7 @@ export class SegmentFile {
   evict(): void {
     this.#directory = undefined;
     this.#checksums = undefined;
+    this.#slices.clear();
     this.#groups.clear();
     this.#labelBlocks.clear();
     this.#pickedGroups.clear();

@@ -9,6 +9,7 @@ import { endOfSpace, hostKey, singleKey, space } from "../database/key.ts";
 import { jsonOfPayload, jsonPayload, unseal } from "../database/record.ts";
 import { type ExpiryMark, mayHaveExpired } from "../expiry/segment-expiry.ts";
 import { hourOf, rangeOfSegment, type SegmentInfo, segmentDamage } from "./format.ts";
+import type { HostSlice } from "./host-slice.ts";
 import { createCaches, type SegmentCaches, SegmentFile, unreadableFile } from "./segment-file.ts";
 import type { Directory } from "./segment-index.ts";
 import { Tombstone } from "./tombstone.ts";
@@ -73,6 +74,14 @@ export class Segment implements Hidden {
       onDamage?.(damage);
       return undefined;
     }
+  }
+
+  /** Returns the hosts around an id, or undefined when the segment is lost as a whole. */
+  async hostsAround(hostId: string): Promise<HostSlice | undefined> {
+    const known = this.isSalvaged ? undefined : this.file.sliceOf(hostId);
+    if (known !== undefined) return known;
+    const directory = await this.readableDirectory();
+    return directory && this.file.cacheSlice(directory, hostId);
   }
 
   /** Marks the segment as damaged. @returns a description of the loss, which is the same for all its damage */
@@ -331,7 +340,7 @@ export function hourBitOf({ info }: Segment, { blockStartMs }: Partition): numbe
 /** Whether a segment has a partition, and does not hide it. */
 export async function hasPartition(segment: Segment, partition: Partition): Promise<boolean> {
   const bit = hourBitOf(segment, partition);
-  const host = bit === 0 ? undefined : (await segment.readableDirectory())?.hosts.get(partition.hostId);
+  const host = bit === 0 ? undefined : (await segment.hostsAround(partition.hostId))?.get(partition.hostId);
   return host !== undefined && (visibleHours(host, segment) & bit) !== 0;
 }
 

@@ -1,6 +1,7 @@
 import { blockMs, type TimeRange } from "@mon/store";
 import type { Window } from "./format.ts";
-import type { HostHours, SegmentHost } from "./host-list.ts";
+import type { HostHours } from "./host-list.ts";
+import type { SlicedHost } from "./host-slice.ts";
 
 /** The partitions of a segment that count as deleted. They stay in the file until it is merged or removed. */
 export interface Hidden {
@@ -11,7 +12,7 @@ export interface Hidden {
 }
 
 /** Returns one bit for each hour of the window in which a host has samples that are not hidden. */
-export function visibleHours(host: SegmentHost, { trimmedMs, removed }: Hidden): number {
+export function visibleHours(host: SlicedHost, { trimmedMs, removed }: Hidden): number {
   const trimmed = hoursBelow(Math.floor((trimmedMs - host.firstBlockMs) / blockMs));
   return host.hours & ~trimmed & ~(removed.get(host.hostId) ?? 0);
 }
