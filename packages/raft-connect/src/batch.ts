@@ -5,6 +5,9 @@
  *
  * Changing a field, or adding a message kind or an error code, requires a new {@link formatVersion}. The exception is the address in
  * a forwarded change: a leader of a release before 0.6 could not record it, and refuses that message as malformed.
+ *
+ * The field `applied` of a heartbeat response precedes that message, as the `readSequence` of another heartbeat response with term 0 and
+ * {@link appliedSession}. Releases before 0.6 decode that one too, and ignore it because of its term.
  */
 
 import type { Entry, Message, NodeId, RaftErrorCode } from "@mon/raft";
@@ -45,6 +48,9 @@ const stepKinds: readonly ConfChangeStep["kind"][] = ["addVoter", "addLearner", 
 
 /** Added to the kind of a step if an address follows its id. */
 const withAddress = 0x80;
+
+/** Marks the heartbeat response of term 0 that carries `applied`. Real responses of that term have session 0. */
+const appliedSession = 1;
 
 const kindNumbers = new Map(kinds.map((kind, number) => [kind, number]));
 
@@ -118,6 +124,10 @@ export function decodeBatch(batch: Uint8Array, from: NodeId, to: NodeId): Messag
 }
 
 function writeMessage(writer: ByteWriter, message: Message): void {
+  if (message.type === "heartbeatResponse" && message.applied !== undefined) {
+    const { type, from, to, applied } = message;
+    writeMessage(writer, { type, from, to, term: 0, session: appliedSession, readSequence: applied });
+  }
   // The map has all kinds.
   writer.u8(kindNumbers.get(message.type)!);
   writer.u64(message.term);
@@ -275,8 +285,13 @@ function readMessage(reader: ByteReader, from: NodeId, to: NodeId): Message {
       const commit = { index: reader.u64(), term: reader.u64() };
       return { type, ...head, session, commit, readSequence: reader.u64() };
     }
-    case "heartbeatResponse":
-      return { type, ...head, session: reader.u64(), readSequence: reader.u64() };
+    case "heartbeatResponse": {
+      const session = reader.u64();
+      const readSequence = reader.u64();
+      return head.term === 0 && session === appliedSession
+        ? readResponseAfter(readSequence, reader, from, to)
+        : { type, ...head, session, readSequence };
+    }
     case "snapshot": {
       const session = reader.u64();
       const point = { index: reader.u64(), term: reader.u64() };
@@ -317,6 +332,18 @@ function readMessage(reader: ByteReader, from: NodeId, to: NodeId): Message {
     case "snapshotRequest":
       return { type, ...head, index: reader.u64() };
   }
+}
+
+/** Reads the heartbeat response that follows its field `applied`. */
+function readResponseAfter(applied: number, reader: ByteReader, from: NodeId, to: NodeId): Message {
+  const type = oneOf("a kind of message", kinds, reader.u8());
+  if (type !== "heartbeatResponse") {
+    throw new RaftError(
+      "RAFT_MALFORMED",
+      `expected a heartbeat response after an applied index, got ${type}`,
+    );
+  }
+  return { type, from, to, term: reader.u64(), session: reader.u64(), readSequence: reader.u64(), applied };
 }
 
 function readEntry(reader: ByteReader): Entry {

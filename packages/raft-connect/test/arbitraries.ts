@@ -66,12 +66,17 @@ export const message: fc.Arbitrary<Message> = fc.oneof(
     commit: position,
     readSequence: integer,
   }),
-  fc.record({
-    type: fc.constant("heartbeatResponse" as const),
-    ...head,
-    session: integer,
-    readSequence: integer,
-  }),
+  fc.record(
+    {
+      type: fc.constant("heartbeatResponse" as const),
+      ...head,
+      term: integer.filter((term) => term > 0),
+      session: integer,
+      readSequence: integer,
+      applied: integer,
+    },
+    { requiredKeys: ["type", "from", "to", "term", "session", "readSequence"] },
+  ),
   fc.record({
     type: fc.constant("snapshot" as const),
     ...head,

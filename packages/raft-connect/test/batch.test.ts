@@ -83,6 +83,22 @@ describe("a batch", () => {
     expect(Buffer.from(bytes).toString("hex")).toBe(expected.join("").replaceAll(" ", ""));
   });
 
+  it("has the applied index of a heartbeat response in a message that release 0.5 ignores", () => {
+    const response = {
+      type: "heartbeatResponse",
+      from: "a",
+      to: "b",
+      term: 3,
+      session: 2,
+      readSequence: 4,
+    } as const;
+    const ignored = { ...response, term: 0, session: 1, readSequence: 9 };
+    expect(encodeBatch([{ ...response, applied: 9 }])).toEqual(encodeBatch([ignored, response]));
+    expect(decodeBatch(encodeBatch([ignored, response]), "a", "b")).toEqual([{ ...response, applied: 9 }]);
+    const announcement = { ...response, term: 0, session: 0, readSequence: 0 };
+    expect(decodeBatch(encodeBatch([announcement, response]), "a", "b")).toEqual([announcement, response]);
+  });
+
   it("refuses a number beyond 2^53 − 1", () => {
     const bytes = encodeBatch([heartbeat("a", "b", 0)]);
     // The first byte of the term.

@@ -76,6 +76,8 @@ export interface HeartbeatResponse extends Envelope {
   readonly type: "heartbeatResponse";
   readonly session: number;
   readonly readSequence: number;
+  /** The last index that the sender's state machine has. Releases before 0.6 omit it. */
+  readonly applied?: LogIndex;
 }
 
 /**

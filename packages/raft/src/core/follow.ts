@@ -38,6 +38,7 @@ export function handleHeartbeat(raft: ServerState, message: HeartbeatMessage): v
     term: raft.term,
     session: message.session,
     readSequence: message.readSequence,
+    applied: raft.log.applied,
   });
 }
 

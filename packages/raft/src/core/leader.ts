@@ -330,6 +330,7 @@ export class Leader {
       return;
     }
     progress.recentlyActive = true;
+    progress.applied = message.applied ?? progress.match;
     this.replicator.heard(progress);
     if (message.readSequence > progress.readSequence) {
       progress.readSequence = Math.min(message.readSequence, this.reads.sequence);

@@ -36,6 +36,9 @@ export function assertMessage(message: Message, self: NodeId): void {
       assertIndex("commit.index", message.commit.index);
       assertIndex("commit.term", message.commit.term);
       return;
+    case "heartbeatResponse":
+      assertIndex("applied", message.applied ?? 0);
+      return;
     case "snapshot":
       assertIndex("snapshot.index", message.snapshot.index);
       assertIndex("snapshot.term", message.snapshot.term);

@@ -562,6 +562,7 @@ function progressStatus({ replicator }: Leader): ProgressStatus[] {
     state: progress.state,
     session: progress.session,
     match: progress.match,
+    applied: progress.applied,
     next: progress.next,
     inflightMessages: progress.inflights.count,
     inflightBytes: progress.inflights.bytes,

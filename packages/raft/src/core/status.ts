@@ -9,6 +9,8 @@ export interface ProgressStatus {
   readonly state: ProgressState;
   readonly session: number;
   readonly match: LogIndex;
+  /** The last index that its state machine had at its last heartbeat response. For a member that does not report it, this follows `match`. */
+  readonly applied: LogIndex;
   readonly next: LogIndex;
   readonly inflightMessages: number;
   readonly inflightBytes: number;

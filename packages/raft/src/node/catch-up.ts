@@ -12,7 +12,8 @@ export interface CatchUpDeps extends Pick<RaftNodeOptions, "tickMs" | "proposalT
 }
 
 /**
- * Waits until a learner responds, and has every entry that was committed before the call.
+ * Waits until a learner responds, and has stored and applied every entry that was committed before the call. A learner acknowledges a
+ * snapshot before it restores it, and the restore may still fail.
  *
  * @throws {RaftError} RAFT_NOT_LEADER, since only the leader knows that; RAFT_CHANGE_REFUSED after the timeout of a proposal
  */
@@ -26,10 +27,12 @@ export async function untilCaughtUp(id: NodeId, deps: CatchUpDeps): Promise<void
       throw new RaftError("RAFT_NOT_LEADER", `only the leader knows whether ${id} has caught up`, {
         leaderId,
       });
-    const { match = 0, recentlyActive = false } = progress.find((one) => one.id === id) ?? {};
-    if (match >= committed && recentlyActive) return;
+    const { match = 0, applied = 0, recentlyActive = false } = progress.find((one) => one.id === id) ?? {};
+    if (match >= committed && applied >= committed && recentlyActive) return;
     if (waitedMs >= proposalTimeoutMs) {
-      const cause = match < committed ? `has ${match} of ${committed} entries` : "does not respond";
+      let cause = "does not respond";
+      if (match < committed) cause = `has ${match} of ${committed} entries`;
+      else if (applied < committed) cause = `has applied ${applied} of ${committed} entries`;
       throw new RaftError(
         "RAFT_CHANGE_REFUSED",
         `the learner ${id} ${cause}: check that it runs and can be reached, and promote it again`,

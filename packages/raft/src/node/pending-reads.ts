@@ -139,11 +139,11 @@ export class PendingReads {
         this.#queue.push(...reads);
       }
     }
-    const inTime = (read: PendingRead): boolean => {
+    const inTime = (read: PendingRead, reason: string): boolean => {
       if (read.deadline > now && !read.deferred.settled) {
         return true;
       }
-      this.#end(read, new RaftError("RAFT_TIMEOUT", "no leader confirmed the read in time: try again"));
+      this.#end(read, new RaftError("RAFT_TIMEOUT", `${reason} in time: try again`));
       return false;
     };
     for (const read of this.#running) {
@@ -152,9 +152,12 @@ export class PendingReads {
         this.#end(read, new RaftError("RAFT_TIMEOUT", "the query did not finish within readTimeoutMs"));
       }
     }
-    this.#queue = this.#queue.filter(inTime);
+    this.#queue = this.#queue.filter((read) => inTime(read, "no leader confirmed the read"));
     this.#confirmed = this.#confirmed
-      .map(({ index, reads }) => ({ index, reads: reads.filter(inTime) }))
+      .map(({ index, reads }) => ({
+        index,
+        reads: reads.filter((read) => inTime(read, "the state machine of this member has not caught up")),
+      }))
       .filter(({ reads }) => reads.length > 0);
   }
 

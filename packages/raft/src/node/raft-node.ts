@@ -287,7 +287,7 @@ export class RaftNode<Result = unknown> {
   }
 
   /**
-   * Makes a learner a voter, once it has every entry that was committed before the call. Call it on the leader.
+   * Makes a learner a voter, once it has applied every entry that was committed before the call. Call it on the leader.
    *
    * @throws {RaftError} RAFT_NOT_LEADER; RAFT_CHANGE_REFUSED when it is not a learner in the membership that this node knows, or
    *   has not caught up within `proposalTimeoutMs`

@@ -11,6 +11,8 @@ export interface FsmObserver {
    * @param chain - a hash of all commands so far and their results
    */
   applied(entry: Entry, result: unknown, chain: string): void;
+  /** A restore begins. It continues when the result has resolved. */
+  restoring(): Promise<void> | undefined;
   /** The state was restored from a snapshot. */
   restored(index: LogIndex, chain: string): void;
   /** Returns the hash of all commands up to `index`, for a state machine on disk that continues there. */
@@ -84,6 +86,7 @@ export class ObservedFsm<Result> implements FSM<Result> {
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { header, content } = await split(chunks);
+    await this.#observer.restoring();
     await this.#fsm.restore(rest(content));
     this.index = header.index;
     this.chain = header.chain;

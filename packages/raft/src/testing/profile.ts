@@ -18,6 +18,8 @@ export interface SimulationProfile {
    * eviction. A drawn profile does not set it.
    */
   readonly maxSessions?: number;
+  /** If set, a state machine takes this long to restore a snapshot. A drawn profile does not set it. */
+  readonly restoreMs?: number;
   /** Whether messages reach a node only at its address, which the sender has to know. */
   readonly addresses: boolean;
   /** Whether the state machines are kept on disk, and queries are asynchronous. */

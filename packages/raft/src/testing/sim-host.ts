@@ -30,7 +30,7 @@ export interface SimHostDeps {
   readonly createMachine: () => FSM;
   /** Wraps a state machine in the sessions that the node drives. */
   readonly withSessions: (machine: FSM) => FSM<SessionResult<unknown>>;
-  readonly profile: Pick<SimulationProfile, "addresses" | "onDisk">;
+  readonly profile: Pick<SimulationProfile, "addresses" | "onDisk" | "restoreMs">;
   /** Returns the client request that a command executed, if it took effect. */
   readonly requestOf: (data: Uint8Array, result: unknown) => string | undefined;
   readonly config: Omit<RaftNodeConfig, "id">;
@@ -47,6 +47,8 @@ export class SimHost {
   #machineFile: SimMachineFile = { image: undefined };
   #snapshotHistory: SnapshotHistory | undefined;
   #boots = 0;
+  /** The last command that any of its state machines has had. */
+  #revisionMax = 0;
   #moves = 0;
   /** The disk generation, which increases with each wipe. */
   #life = 0;
@@ -142,7 +144,7 @@ export class SimHost {
     const stored = profile.onDisk
       ? new SimDiskMachine(machine, this.disk, this.#machineFile, random.stream(`machine/${process.name}`))
       : machine;
-    this.#fsm = this.#observe(withSessions(stored));
+    this.#fsm = this.#observe(withSessions(stored), process);
     referee.booted(this.id, this.#life, this.#image);
     const { bootstrap, ...options } = config;
     const founded =
@@ -240,19 +242,27 @@ export class SimHost {
     });
   }
 
-  /** Requests a promotion as in {@link call}. If it succeeds, the learner must have stored what was committed before. */
+  /** Requests a promotion as in {@link call}. If it succeeds, the learner must have stored and applied what was committed before. */
   promote(learner: SimHost): void {
     const { referee } = this.#deps;
     this.call((node) => {
       const { committed } = node.status();
       const image = learner.#image;
       const { wiped } = learner;
-      const check = (): void =>
+      const { revision } = this.state;
+      const check = (): void => {
+        if (wiped || image !== learner.#image) return;
         hold(
-          wiped || image !== learner.#image || image.lastIndex >= committed,
+          image.lastIndex >= committed,
           "liveness",
           () => `${learner.id} was promoted with ${image.lastIndex} of ${committed} entries`,
         );
+        hold(
+          learner.#revisionMax >= revision,
+          "liveness",
+          () => `${learner.id} was promoted before it had applied entry ${revision}`,
+        );
+      };
       node.promote(learner.id).then(
         () => referee.later(check),
         () => undefined,
@@ -271,10 +281,11 @@ export class SimHost {
     });
   }
 
-  #observe(fsm: FSM<SessionResult<unknown>>): ObservedFsm<SessionResult<unknown>> {
+  #observe(fsm: FSM<SessionResult<unknown>>, process: SimProcess): ObservedFsm<SessionResult<unknown>> {
     const { profile, referee, requestOf } = this.#deps;
     return new ObservedFsm(fsm, {
       applied: (entry, result, chain) => {
+        this.#revisionMax = Math.max(this.#revisionMax, entry.index);
         const request = requestOf(entry.data, result);
         referee.later(() => {
           hold(
@@ -285,7 +296,16 @@ export class SimHost {
           referee.machines.applied(entry, chain, request, result);
         });
       },
-      restored: (index, chain) => referee.later(() => referee.machines.restored(index, chain)),
+      restoring() {
+        const { restoreMs } = profile;
+        return restoreMs === undefined
+          ? undefined
+          : new Promise((resolve) => process.setTimeout(resolve, restoreMs));
+      },
+      restored: (index, chain) => {
+        this.#revisionMax = Math.max(this.#revisionMax, index);
+        referee.later(() => referee.machines.restored(index, chain));
+      },
       chainAt: (index) => referee.machines.chainAt(index),
       // A state machine on disk loses the results for repeated commands when it restarts.
       comparable: (result) =>

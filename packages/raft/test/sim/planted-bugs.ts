@@ -664,6 +664,19 @@ export const plantedBugs: readonly PlantedBug[] = [
           },
       ),
   },
+  {
+    name: "a learner is promoted before its state machine has caught up",
+    options: { profile: { restoreMs: 1500 } },
+    plant: () =>
+      method(
+        Leader,
+        "handleHeartbeatResponse",
+        (original) =>
+          function wrapped(this: Leader, message) {
+            return original.call(this, { ...message, applied: Number.MAX_SAFE_INTEGER });
+          },
+      ),
+  },
 ];
 
 /** Wraps a state machine so that it loses its client sessions when it restores a snapshot. */

@@ -127,7 +127,7 @@ function append(from: string, to: string, term: number, entries: Entry[], prev: 
   return { type: "append", from, to, term, session: 1, ...place, entries, commit: 1 };
 }
 
-const machine = { restored: () => undefined, applied: () => undefined };
+const machine = { restoring: () => undefined, restored: () => undefined, applied: () => undefined };
 const progress: ProgressStatus = {
   id: "b",
   state: "replicate",
@@ -139,6 +139,7 @@ const progress: ProgressStatus = {
   recentlyActive: true,
   paused: false,
   pendingSnapshot: 0,
+  applied: 0,
 };
 
 type Doctored = [InvariantName, string, (history: History) => unknown];

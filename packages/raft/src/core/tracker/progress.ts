@@ -41,6 +41,8 @@ export class Progress {
   state: ProgressState = "probe";
   /** The last index that is durable on the follower. */
   match: LogIndex = 0;
+  /** See `ProgressStatus.applied`. */
+  applied: LogIndex = 0;
   /** Whether the follower has had all committed entries, and so has joined; see `HardState.joining`. */
   joined = false;
   /** The follower has joined once it acknowledges this index: the end of the first append that reached the commit index. */
