@@ -123,13 +123,10 @@ it("a joining broker that is replaced leaves, so that Raft removes its id", () =
   expect(leader.remove(true)).toEqual(["leave"]);
 });
 
-it("no vote is given up while a remaining voter has not acknowledged the departure", async () => {
-  const leader = new Leader();
-  leader.apply({ kind: "leave", nodeId: "c", atMs });
-  const follower = { id: "b", state: "replicate", match: 8 };
-  const progress = [follower, { id: "c", state: "replicate", match: 9 }];
-  const status = { ...leader.raftStatus(), role: "leader", term: 1, last: { index: 9 }, progress };
-  const changes: ConfChangeStep[] = [];
+/** Returns a function that runs one check of a reconciler, for which all members have fresh heartbeats. */
+function reconciling(leader: Leader, progress: object[], changes: ConfChangeStep[]): () => Promise<void> {
+  const log = { base: { index: 5 }, last: { index: 9 } };
+  const status = { ...leader.raftStatus(), role: "leader", term: 1, ...log, progress };
   const reconciler = new MembershipReconciler({
     nodeId: "a",
     raft: () => ({
@@ -137,7 +134,6 @@ it("no vote is given up while a remaining voter has not acknowledged the departu
       changeMembership: (steps: ConfChangeStep[]) => changes.push(...steps),
     }),
     state: () => leader.state,
-    // b died a moment ago, and its last heartbeat is still fresh.
     heartbeats: {
       health: { impairmentOf: () => undefined },
       healthOf: () => "alive",
@@ -150,14 +146,44 @@ it("no vote is given up while a remaining voter has not acknowledged the departu
     wallNow: () => 0,
     logger: { info() {} },
   } as unknown as MembershipReconcilerDeps);
-  const look = async (): Promise<void> => {
+  return async (): Promise<void> => {
     reconciler.look();
     await reconciler.idle();
   };
+}
+
+it("no vote is given up while a remaining voter has not acknowledged the departure", async () => {
+  const leader = new Leader();
+  leader.apply({ kind: "leave", nodeId: "c", atMs });
+  // b died a moment ago, and its last heartbeat is still fresh.
+  const follower = { id: "b", state: "replicate", match: 8, applied: 8 };
+  const changes: ConfChangeStep[] = [];
+  const look = reconciling(
+    leader,
+    [follower, { id: "c", state: "replicate", match: 9, applied: 9 }],
+    changes,
+  );
   await look();
   await look();
   expect(changes).toEqual([]);
   follower.match = 9;
   await look();
   expect(changes).toEqual([{ kind: "remove", id: "c" }]);
+});
+
+it("a learner gets no vote while it restores a snapshot", async () => {
+  const leader = new Leader();
+  leader.conf = { ...emptyConfState, voters: ["a"], learners: ["b", "c"] };
+  const restoring = { id: "c", state: "replicate", match: 9, applied: 0 };
+  const changes: ConfChangeStep[] = [];
+  const look = reconciling(
+    leader,
+    [{ id: "b", state: "replicate", match: 9, applied: 9 }, restoring],
+    changes,
+  );
+  await look();
+  expect(changes).toEqual([]);
+  restoring.applied = 9;
+  await look();
+  expect(changes).toEqual(["b", "c"].map((id) => ({ kind: "addVoter", id })));
 });

@@ -107,9 +107,13 @@ export class MembershipReconciler {
     const { replaceAfterMs, votersMax } = this.#deps.options();
     const state = this.#deps.state();
     if (state.clusterId === "") return;
+    // A member that has applied less than the base of the log still has to restore a snapshot, which may fail.
+    const appliedMin = Math.max(status.base.index, status.last.index - lagMax);
     const caughtUp = new Set(
       status.progress
-        .filter(({ state: way, match }) => way === "replicate" && match + lagMax >= status.last.index)
+        .filter(
+          ({ state: way, match, applied }) => way === "replicate" && Math.min(match, applied) >= appliedMin,
+        )
         .map(({ id }) => id),
     );
     const change = nextMembershipChange({
