@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { RaftError, type RaftNode, type SessionResult } from "@mon/raft";
+import { type ConfState, RaftError, type RaftNode, type SessionResult } from "@mon/raft";
 import { isJoint, membersOf } from "@mon/raft/internal";
 import { type Change, type Description, requestChange, survey, within } from "./membership-calls.ts";
 import type { ResolvedOptions } from "./options.ts";
@@ -53,12 +53,13 @@ export class Membership {
     }
   }
 
-  /** Waits until these replicas are voters. */
+  /** Waits until these replicas are voters, and the state machine of this one has caught up. */
   async untilVoters(ids: readonly string[]): Promise<void> {
     const { node, signal } = this.#deps;
+    const areVoters = (): boolean => hasVoters(node.status().committedConf, ids);
     for (;;) {
-      const { committedConf: conf } = node.status();
-      if (!isJoint(conf) && ids.every((id) => conf.voters.includes(id))) return;
+      // Without the read, the membership may be an old one, in which an earlier replica with this id had a vote. A failed read is repeated.
+      if (areVoters() && (await node.read(areVoters, { signal }).catch(() => false))) return;
       await delay(pollMs, undefined, { signal });
     }
   }
@@ -117,4 +118,8 @@ export class Membership {
     const { replicas } = await survey(network, [...options.join, ...known], signal);
     return replicas.filter((replica) => replica.clusterId === clusterId);
   }
+}
+
+function hasVoters(conf: ConfState, ids: readonly string[]): boolean {
+  return !isJoint(conf) && ids.every((id) => conf.voters.includes(id));
 }

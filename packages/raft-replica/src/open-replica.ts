@@ -24,8 +24,8 @@ import { PeerNetwork } from "./peer-network.ts";
 import type { Member, Replica } from "./replica.ts";
 
 /**
- * Opens a replica of a state machine. With an empty directory, it resolves when the replica has joined a cluster and has a vote. After
- * `createCluster`, it resolves when all replicas of `join` have one. Otherwise it resolves at once, and calls wait for a majority.
+ * Opens a replica of a state machine. A replica that joins a cluster is open when its state machine has caught up and it has a vote.
+ * After `createCluster`, it resolves when all replicas of `join` have one. For a voter that restarts it resolves at once, and calls wait for a majority.
  *
  * @throws {TypeError | RangeError} if an option is invalid
  * @throws {RaftError} if the directory is in use or damaged, or belongs to another id; RAFT_WRONG_INCARNATION if the directory is empty
@@ -183,8 +183,12 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
     this.#network.serve((request) => this.#handle(request as Request));
     const port = await this.#network.listen(listen);
     this.address = formatAddress(advertise ?? { host: listen.host, port });
-    if (this.#clusterId !== undefined)
-      return await this.#start({ clusterId: this.#clusterId, founders: undefined });
+    if (this.#clusterId !== undefined) {
+      await this.#start({ clusterId: this.#clusterId, founders: undefined });
+      // The replica may have stopped while it was joining.
+      if (!isVoter(this.node.status().conf, this.id)) await this.#parts!.membership.untilVoters([this.id]);
+      return;
+    }
     const admission = await admit(this.#describe(), {
       network: this.#network,
       join: this.#options.join,

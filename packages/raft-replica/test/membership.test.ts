@@ -2,8 +2,9 @@ import { rm } from "node:fs/promises";
 import type { RaftError } from "@mon/raft";
 import { expect, it } from "vitest";
 import { freePorts } from "../../../tools/harness/free-port.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { createCluster } from "../src/index.ts";
-import { type Opened, replicas, rolesOf } from "./support.ts";
+import { List, type Opened, replicas, rolesOf } from "./support.ts";
 
 type Three = [Opened, Opened, Opened];
 const secret = "0123456789abcdef0123456789abcdef";
@@ -100,4 +101,24 @@ it.each([
   expect(await b.list()).toEqual(["x"]);
   expect(b.node.metrics.snapshotsInstalled).toBeGreaterThan(0);
   expect(await rolesOf(b)).toEqual(["a", "b"]);
+});
+
+it("gives no vote to a replica whose restore fails, and does not open it", async () => {
+  const { open } = await replicas();
+  const a = await open("a", { raft: { trailingEntries: 0 } });
+  await a.execute("x");
+  await a.node.snapshot();
+  const restore = async (): Promise<void> => {
+    // The leader has every chance to promote the replica: it has stored the log, and the leader goes on for an election timeout.
+    await until("b has the log", () => a.node.status().progress[0]?.state === "replicate");
+    const { ticks } = a.node.metrics;
+    await until("the leader has ticked", () => a.node.metrics.ticks > ticks + 16);
+    throw new Error("the disk is full");
+  };
+  const machine = Object.assign(new List(), { restore });
+  await expect(open("b", { join: [a.address], machine })).rejects.toMatchObject({ code: "RAFT_FSM_FAILED" });
+  expect(await a.execute("y")).toBe(2);
+  expect(await rolesOf(a)).toEqual(["a", "b learns"]);
+
+  expect(await rolesOf(await open("b", { join: [a.address] }))).toEqual(["a", "b"]);
 });
