@@ -97,8 +97,9 @@ export class DivergenceMonitor {
     }
     const { id, leaderId, rebuildFrom, role, term, transferTarget } = engine.raw.status();
     if (role === "leader") {
-      if (transferTarget === undefined) {
-        this.#transferLeadership();
+      // No voter counts as active in the tick of the quorum check. That has the same period, so a later attempt would meet it again.
+      if (transferTarget !== undefined || !this.#transferLeadership()) {
+        return;
       }
     } else if (leaderId !== undefined && !taker.busy) {
       sender.send([{ type: "snapshotRequest", from: id, to: leaderId, term, index: rebuildFrom! }]);
@@ -155,12 +156,16 @@ export class DivergenceMonitor {
     onFenced(fencedError());
   }
 
-  /** Transfers leadership to another voter. If none is available, this node stays leader, which is better than no leader. */
-  #transferLeadership(): void {
+  /**
+   * Transfers leadership to another voter. If none is available, this node stays leader, which is better than no leader.
+   *
+   * @returns whether a voter was available
+   */
+  #transferLeadership(): boolean {
     const { engine } = this.#deps;
     const successor = bestSuccessor(engine.raw.status());
     if (successor === undefined) {
-      return;
+      return false;
     }
     try {
       engine.raw.transferLeadership(successor);
@@ -170,6 +175,7 @@ export class DivergenceMonitor {
       }
       engine.degrade(error, successor);
     }
+    return true;
   }
 
   /** Sends a snapshot of at least `index` to a member. After a failure the member repeats its request. */

@@ -139,6 +139,20 @@ describe("a state machine that differs from a quorum", () => {
     expect(trio.list(leader.id)).toEqual(whatever(20));
   });
 
+  it.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])(
+    "that leads hands over, also %i ticks into the period of its quorum check",
+    async (ticks) => {
+      await using trio = comparing();
+      const leader = await trio.start();
+      await propose(trio, leader, 5);
+      await trio.clock.advance(100 * ticks);
+      corrupt(trio, leader.id);
+      await propose(trio, leader, 3);
+      await trio.clock.advance(5000);
+      expect(leader.metrics.rebuilds).toBe(1);
+    },
+  );
+
   it("is only named where no quorum can say which of two is right", async () => {
     await using trio = comparing({}, ["a", "b"]);
     const leader = await trio.start();
