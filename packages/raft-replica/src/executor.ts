@@ -39,6 +39,8 @@ const retryMs = 20;
 const queueMax = { commands: 65_536, bytes: 64 << 20 } as const;
 /** What an entry has beside its commands: the header of its session and that of its batch. */
 const entryOverheadBytes = 128;
+const fencedReason =
+  "the state of this replica differs from the majority's, and is not rebuilt yet. Use another replica";
 
 /**
  * Applies each command of one process exactly once, in the order of the calls. It proposes one batch at a time, in a session, and repeats
@@ -208,18 +210,20 @@ export class Executor {
 
   /** Rejects the commands whose time is up. */
   #tick(): void {
-    const { clock, timeoutMs } = this.#deps;
+    const { clock, node, timeoutMs } = this.#deps;
     this.#ticks++;
     const isLate = ({ deadlineTick, isSettled }: Pending): boolean =>
       !isSettled && deadlineTick <= this.#ticks;
     const cause = this.#lastError;
     const proposed = this.#batch?.commands.filter(isLate) ?? [];
+    const fenced = node.status().rebuildFrom === undefined ? undefined : fencedReason;
     if (proposed.length > 0)
-      rejectAll(proposed, unknownOutcome(`no majority confirmed it within ${timeoutMs} ms`, cause));
+      rejectAll(proposed, unknownOutcome(fenced ?? `no majority confirmed it within ${timeoutMs} ms`, cause));
     const queued = this.#queue.filter(isLate);
     if (queued.length > 0) {
-      const message = `the command was not applied: no leader accepted it within ${timeoutMs} ms. Check that a majority of the replicas runs`;
-      rejectAll(queued, new RaftError("RAFT_TIMEOUT", message, { cause }));
+      const reason =
+        fenced ?? `no leader accepted it within ${timeoutMs} ms. Check that a majority of the replicas runs`;
+      rejectAll(queued, new RaftError("RAFT_TIMEOUT", `the command was not applied: ${reason}`, { cause }));
     }
     this.#setQueue(this.#queue.filter(({ isSettled }) => !isSettled));
     const isIdle =

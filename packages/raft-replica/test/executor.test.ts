@@ -17,6 +17,7 @@ function scripted(...attempts: Attempt[]) {
   const list = new List();
   let attempt: Attempt = {};
   let index = 1;
+  const isFenced = attempts[0]?.error === "RAFT_FENCED";
   const fsm = withSessions(
     fsmOf(list, (tag, outcomes) => {
       if (attempt.applied === "here") executor.applied(tag, outcomes);
@@ -28,7 +29,7 @@ function scripted(...attempts: Attempt[]) {
     timeoutMs: 1_000,
     maxEntryBytes: 1_000,
     node: {
-      status: () => ({ applied: index }) as Status,
+      status: () => ({ applied: index, rebuildFrom: isFenced ? index : undefined }) as Status,
       waitForLeader: async () => "a",
       async propose(data) {
         attempt = attempts.shift() ?? attempt;
@@ -99,4 +100,14 @@ it("limits the commands that wait, and leaves no timer when it stops", async () 
   expect((await Promise.all(all)).slice(-2)).toEqual(["RAFT_STOPPED", "RAFT_OVERLOADED"]);
   await clock.advance(0);
   expect(clock.timers).toBe(0);
+});
+
+it("names the diverged state, and not a missing majority, when a command times out on a fenced replica", async () => {
+  const { clock, executor } = scripted({ error: "RAFT_FENCED" });
+  const failed = executor.execute("x", undefined).catch((error: unknown) => error);
+  await clock.advance(1_200);
+  expect(await failed).toMatchObject({
+    code: "RAFT_TIMEOUT",
+    message: expect.stringMatching(/^the command was not applied: the state of this replica differs/),
+  });
 });
