@@ -231,8 +231,11 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
     const membership = new Membership({ node, network: this.#network, clusterId, address, options, signal });
     this.#parts = { node, executor, membership };
     node.on("degraded", ({ error }) => this.#report(error));
-    node.on("diverged", ({ ids, index }) => {
-      const message = `the state of ${ids.join(", ")} differs from the others at entry ${index}: check that the machine is deterministic`;
+    node.on("diverged", ({ ids, index, hasQuorum }) => {
+      const finding = hasQuorum
+        ? `the state of ${ids.join(", ")} differs from the majority's at entry ${index}`
+        : `the states of ${ids.join(", ")} differ at entry ${index}, and none has a majority`;
+      const message = `${finding}: check that the machine is deterministic`;
       this.#report(new RaftError("RAFT_FENCED", message));
     });
     node.on("failed", ({ error }) => this.#fail(error));

@@ -37,6 +37,8 @@ export class DivergenceMonitor {
   readonly #hashes = new StateHashes();
   /** Members that a snapshot is being sent to. */
   readonly #serving = new Set<NodeId>();
+  /** Indexes whose hashes differ without a quorum for any. They are reported at `dueTick`, unless further hashes decide them first. */
+  readonly #undecided = new Map<LogIndex, { readonly ids: readonly NodeId[]; readonly dueTick: number }>();
   #requestAtTick = 0;
 
   constructor(deps: DivergenceMonitorDeps) {
@@ -89,9 +91,15 @@ export class DivergenceMonitor {
     }
   }
 
-  /** While fenced, requests a snapshot, or transfers the leadership. */
+  /** Reports differences that no quorum has decided. While fenced, requests a snapshot, or transfers the leadership. */
   tick(): void {
     const { sender, engine, taker } = this.#deps;
+    for (const [index, { ids, dueTick }] of this.#undecided) {
+      if (dueTick <= engine.ticks) {
+        this.#undecided.delete(index);
+        engine.events.emit("diverged", { index, ids, hasQuorum: false });
+      }
+    }
     if (!this.fenced || engine.ticks < this.#requestAtTick) {
       return;
     }
@@ -125,20 +133,25 @@ export class DivergenceMonitor {
     const { sender, engine } = this.#deps;
     const { conf, id, role, term } = engine.raw.status();
     const comparison = this.#hashes.add(index, from, hash, conf);
-    if (comparison === undefined) {
+    if (comparison === undefined || comparison.suspects.length === 0) {
       return;
     }
-    if (comparison.minority.length > 0) {
-      engine.events.emit("diverged", { index, ids: comparison.minority });
-    }
-    if (role !== "leader" || comparison.quorumHash === undefined) {
+    const { suspects: ids, quorumHash } = comparison;
+    if (quorumHash === undefined) {
+      const dueTick = engine.ticks + ticksOf(engine.options.electionTimeoutMs, engine.options);
+      this.#undecided.set(index, { ids, dueTick });
       return;
     }
-    for (const to of comparison.diverged) {
+    this.#undecided.delete(index);
+    engine.events.emit("diverged", { index, ids, hasQuorum: true });
+    if (role !== "leader") {
+      return;
+    }
+    for (const to of ids) {
       if (to === id) {
         this.#fence(index);
       } else {
-        sender.send([{ type: "diverged", from: id, to, term, index, hash: comparison.quorumHash }]);
+        sender.send([{ type: "diverged", from: id, to, term, index, hash: quorumHash }]);
       }
     }
   }

@@ -21,8 +21,11 @@ export interface RaftNodeEvents {
   snapshotInstalled: SnapshotMeta;
   /** An error that does not stop the node: a snapshot failed, or a peer or message was refused. */
   degraded: { readonly error: RaftError; readonly peer?: NodeId };
-  /** State machines differ at the same index; `ids` are the members in the minority. */
-  diverged: { readonly index: LogIndex; readonly ids: readonly NodeId[] };
+  /**
+   * State machines differ at the same index. With `hasQuorum`, `ids` are the members that differ from a quorum. Otherwise no hash had a
+   * quorum within an election timeout, and `ids` are all members that were compared.
+   */
+  diverged: { readonly index: LogIndex; readonly ids: readonly NodeId[]; readonly hasQuorum: boolean };
   /**
    * This node's state machine differs from that of a quorum at `index`. It serves no reads, results or snapshots until it is
    * {@link RaftNodeEvents.rebuilt}. The node still votes and stores the log.

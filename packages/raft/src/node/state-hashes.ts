@@ -4,12 +4,10 @@ import type { LogIndex, NodeId } from "../entry.ts";
 
 /** The comparison of the hashes at one index. */
 export interface HashComparison {
-  /** Members outside the largest group of equal hashes. If groups tie, the first one counts as the largest. */
-  readonly minority: readonly NodeId[];
   /** The hash of a quorum of the voters, if there is one. */
   readonly quorumHash: string | undefined;
-  /** Members whose hash differs from the quorum's. */
-  readonly diverged: readonly NodeId[];
+  /** Members whose hash differs from the quorum's. Without a quorum these are all that have sent one, unless their hashes are equal. */
+  readonly suspects: readonly NodeId[];
 }
 
 /** The hashes of the members' state machines, for the newest few indexes. */
@@ -37,12 +35,11 @@ export class StateHashes {
       return undefined;
     }
     hashes.set(id, hash);
-    const quorumHash = [...new Set(hashes.values())].find((each) => hasQuorum(hashes, each, conf));
-    return {
-      minority: others(hashes, largest(hashes)),
-      quorumHash,
-      diverged: quorumHash === undefined ? [] : others(hashes, quorumHash),
-    };
+    const distinct = [...new Set(hashes.values())];
+    const quorumHash = distinct.find((each) => hasQuorum(hashes, each, conf));
+    const suspects =
+      distinct.length === 1 ? [] : [...hashes.keys()].filter((each) => hashes.get(each) !== quorumHash);
+    return { quorumHash, suspects: suspects.sort() };
   }
 
   /** Deletes the hashes of a member whose state machine was replaced. */
@@ -56,18 +53,6 @@ export class StateHashes {
 function hasQuorum(hashes: ReadonlyMap<NodeId, string>, hash: string, conf: ConfState): boolean {
   const votes = (id: NodeId): boolean | undefined => (hashes.has(id) ? hashes.get(id) === hash : undefined);
   return quorumVote(conf, votes) === "won";
-}
-
-function largest(hashes: ReadonlyMap<NodeId, string>): string {
-  const counts = new Map<string, number>();
-  for (const hash of hashes.values()) {
-    counts.set(hash, (counts.get(hash) ?? 0) + 1);
-  }
-  return [...counts].sort((a, b) => b[1] - a[1])[0]![0];
-}
-
-function others(hashes: ReadonlyMap<NodeId, string>, hash: string): NodeId[] {
-  return [...hashes].filter(([, each]) => each !== hash).map(([id]) => id);
 }
 
 const MAX_INDEXES = 8;

@@ -153,6 +153,18 @@ describe("a state machine that differs from a quorum", () => {
     },
   );
 
+  it("that leads is the only one named, although a healthy follower's hash arrives first", async () => {
+    await using trio = comparing();
+    const leader = await trio.start();
+    await propose(trio, leader, 5);
+    const named: unknown[] = [];
+    leader.on("diverged", (event) => named.push(event));
+    corrupt(trio, leader.id);
+    await propose(trio, leader, 3);
+    await trio.clock.advance(5000);
+    expect(named).toEqual([{ index: 10, ids: [leader.id], hasQuorum: true }]);
+  });
+
   it("is only named where no quorum can say which of two is right", async () => {
     await using trio = comparing({}, ["a", "b"]);
     const leader = await trio.start();
@@ -163,7 +175,7 @@ describe("a state machine that differs from a quorum", () => {
     corrupt(trio, strange!);
     await propose(trio, leader, 10);
     await trio.clock.advance(3000);
-    expect(named).toEqual([{ index: 10, ids: [strange] }]);
+    expect(named).toEqual([{ index: 10, ids: ["a", "b"], hasQuorum: false }]);
     expect(isFenced(trio.get(strange!))).toBe(false);
   });
 

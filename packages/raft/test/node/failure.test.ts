@@ -209,7 +209,7 @@ describe("a state machine", () => {
         await trio.run(sound.propose(bytes(`${at}`)));
       }
       await trio.clock.advance(1000);
-      expect(named).toContainEqual({ index: 20, ids: [strange] });
+      expect(named).toContainEqual({ index: 20, ids: [strange], hasQuorum: true });
       expect(named.filter((event) => (event as { index: number }).index === 10)).toEqual([]);
     }
   });
