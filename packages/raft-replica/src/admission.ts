@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { RaftError } from "@mon/raft";
-import { type Description, requestChange, type Survey, survey } from "./membership-calls.ts";
+import { type Description, requestChange, type Survey, sameIdError, survey } from "./membership-calls.ts";
 import type { PeerNetwork } from "./peer-network.ts";
 
 export interface Admission {
@@ -25,8 +25,8 @@ const silentAttempts = 15;
 /**
  * Waits until a leader has added this replica as a learner, or, if it is the founder, until it may form the cluster.
  *
- * @throws {RaftError} RAFT_WRONG_INCARNATION if a voter has its id; RAFT_WRONG_NODE or RAFT_WRONG_CLUSTER if the replicas of `join` conflict;
- *   RAFT_NOT_MEMBER if it is no founder, and `join` has no other replica
+ * @throws {RaftError} RAFT_WRONG_INCARNATION if a voter has its id; RAFT_WRONG_NODE if another replica has it;
+ *   RAFT_WRONG_CLUSTER if the replicas of `join` conflict; RAFT_NOT_MEMBER if it is no founder, and `join` has no other replica
  */
 export async function admit(
   own: Description,
@@ -56,7 +56,7 @@ export async function admit(
         return { clusterId, founders: undefined };
       } catch (error) {
         obstacle = RaftError.from(error);
-        if (obstacle.code === "RAFT_WRONG_INCARNATION") throw obstacle;
+        if (obstacle.code === "RAFT_WRONG_INCARNATION" || obstacle.code === "RAFT_WRONG_NODE") throw obstacle;
       }
     }
     if (attempt > silentAttempts)
@@ -82,12 +82,7 @@ function clusterOf(replicas: readonly Description[]): string | undefined {
 export function obstacleToForming(own: Description, { replicas, errors }: Survey): RaftError | undefined {
   const others = replicas.filter(({ instance }) => instance !== own.instance);
   const twin = others.find(({ id }) => id === own.id);
-  if (twin !== undefined) {
-    throw new RaftError(
-      "RAFT_WRONG_NODE",
-      `the replica at ${twin.address} has the id ${own.id} too: give each its own`,
-    );
-  }
+  if (twin !== undefined) throw sameIdError(twin);
   const founder = others.find(({ isFounder }) => isFounder);
   if (own.isFounder && founder !== undefined) {
     throw new RaftError(

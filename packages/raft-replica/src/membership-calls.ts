@@ -80,6 +80,14 @@ export async function requestChange(
   throw failure;
 }
 
+/** Returns the error for a replica whose id another one has. */
+export function sameIdError({ id, address }: Description): RaftError {
+  return new RaftError(
+    "RAFT_WRONG_NODE",
+    `the replica at ${address} has the id ${id} too: give each its own`,
+  );
+}
+
 /** Returns a signal that is aborted with `signal`, or after a time. */
 export function within(ms: number, signal: AbortSignal): AbortSignal {
   const timeout = new AbortController();

@@ -37,7 +37,7 @@ export class Membership {
     return leaderId === undefined ? undefined : this.addressOf(leaderId);
   }
 
-  /** Runs until the replica closes. @throws {RaftError} RAFT_NOT_MEMBER when it learns that it was removed */
+  /** Runs until the replica closes. @throws {RaftError} RAFT_NOT_MEMBER when it learns that it was removed; RAFT_WRONG_NODE if another replica has taken its id */
   async maintain(): Promise<void> {
     const { node, options, signal } = this.#deps;
     for (let leaderlessMs = 0; ; ) {
@@ -108,7 +108,8 @@ export class Membership {
       await requestChange(network, replicas, { kind: "move", clusterId, id: node.id, address }, signal);
     } catch (error) {
       // After any other error, the next round tries again.
-      if (error instanceof RaftError && error.code === "RAFT_NOT_MEMBER") throw error;
+      if (error instanceof RaftError && ["RAFT_NOT_MEMBER", "RAFT_WRONG_NODE"].includes(error.code))
+        throw error;
     }
   }
 

@@ -263,7 +263,7 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
     if (this.#parts === undefined || request.clusterId !== this.#clusterId) {
       throw new RaftError("RAFT_NOT_LEADER", `${this.id} is not the leader of cluster ${request.clusterId}`);
     }
-    await makeChange(this.node, request);
+    await makeChange({ node: this.node, network: this.#network, signal: this.#abort.signal }, request);
     return undefined;
   }
 

@@ -122,3 +122,32 @@ it("gives no vote to a replica whose restore fails, and does not open it", async
 
   expect(await rolesOf(await open("b", { join: [a.address] }))).toEqual(["a", "b"]);
 });
+
+it("refuses one of two new replicas with the same id", async () => {
+  const { open, root } = await replicas();
+  const a = await open("a");
+  const twins = [1, 2].map((at) => open("d", { join: [a.address], directory: `${root}/d${at}` }));
+  const refusals = (await Promise.allSettled(twins)).filter(({ status }) => status === "rejected");
+  // The code depends on whether the other one has a vote already.
+  expect(refusals).toMatchObject([
+    { reason: { code: expect.stringMatching(/^RAFT_WRONG_(NODE|INCARNATION)$/) } },
+  ]);
+  expect(await (await Promise.any(twins)).execute("x")).toBe(1);
+});
+
+it("refuses the id of a learner that is still catching up", async () => {
+  const { open, root } = await replicas();
+  const a = await open("a", { raft: { trailingEntries: 0 } });
+  await a.execute("x");
+  await a.node.snapshot();
+  const [restoring, restored] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const restore = (): Promise<void> => {
+    restoring.resolve();
+    return restored.promise;
+  };
+  const first = open("d", { join: [a.address], machine: Object.assign(new List(), { restore }) });
+  await restoring.promise;
+  const second = open("d", { join: [a.address], directory: `${root}/twin` }).finally(restored.resolve);
+  await expect(second).rejects.toThrow("has the id d too");
+  expect(await rolesOf(await first)).toEqual(["a", "d"]);
+});
