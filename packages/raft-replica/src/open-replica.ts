@@ -7,7 +7,7 @@ import {
   type SessionResult,
   withSessions,
 } from "@mon/raft";
-import { assertOptionNames, isVoter, membersOf } from "@mon/raft/internal";
+import { isVoter, membersOf } from "@mon/raft/internal";
 import { ConnectTransport } from "@mon/raft-connect";
 import { LevelStorage } from "@mon/raft-level";
 import { formatAddress } from "./address.ts";
@@ -19,7 +19,7 @@ import { type AnyMachine, fsmOf, isDiskMachine } from "./machine-fsm.ts";
 import { Membership } from "./membership.ts";
 import type { Description, Request } from "./membership-calls.ts";
 import { makeChange } from "./membership-changes.ts";
-import { type ReplicaOptions, type ResolvedOptions, resolveOptions } from "./options.ts";
+import { assertCallOptions, type ReplicaOptions, type ResolvedOptions, resolveOptions } from "./options.ts";
 import { PeerNetwork } from "./peer-network.ts";
 import type { Member, Replica } from "./replica.ts";
 
@@ -119,13 +119,14 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
   execute(command: Command, options?: CallOptions): Promise<Result> {
     if (options === undefined) return this.#parts!.executor.execute(command, undefined) as Promise<Result>;
     return (async () => {
-      assertOptionNames("execute", options, ["signal"]);
+      assertCallOptions("execute", options);
       return (await this.#parts!.executor.execute(command, options.signal)) as Result;
     })();
   }
 
-  read<Value>(query: () => Value | PromiseLike<Value>, options?: CallOptions): Promise<Value> {
-    return this.node.read(query, options);
+  async read<Value>(query: () => Value | PromiseLike<Value>, options?: CallOptions): Promise<Value> {
+    if (options !== undefined) assertCallOptions("read", options);
+    return await this.node.read(query, options);
   }
 
   async members(): Promise<Member[]> {

@@ -1,4 +1,4 @@
-import type { RaftError, RaftNodeOptions } from "@mon/raft";
+import type { CallOptions, RaftError, RaftNodeOptions } from "@mon/raft";
 import { assertOptionNames, raftNodeDefaults, resolveRaftNodeOptions } from "@mon/raft/internal";
 import { type Address, formatAddress, isLoopback, isWildcard, parseAddress } from "./address.ts";
 import type { DiskMachine, Machine } from "./machine.ts";
@@ -66,6 +66,8 @@ const raftNames = Object.keys(raftNodeDefaults).filter(
   (name) => name !== "forwardProposals" && name !== "readTimeoutMs",
 );
 const secretLengthMin = 32;
+/** The log takes entries, and the transport messages, of up to 16 MiB including their headers. */
+const payloadBytesMax = 15 << 20;
 /** A proposal is repeated after this time, in case it was lost on its way to the leader. */
 const proposalTimeoutMs = 3_000;
 
@@ -86,7 +88,18 @@ export function resolveOptions(options: ReplicaOptions<unknown, unknown>): Resol
     throw new RangeError(`expected timeoutMs to be an integer from 1 to 2147483647, got ${timeoutMs}`);
   }
   assertMachine(machine);
+  if (options.onError !== undefined && typeof options.onError !== "function") {
+    throw new TypeError(`expected onError to be a function, got ${typeof options.onError}`);
+  }
+  assertSignal(options.signal);
   assertOptionNames("the option raft", raft, raftNames);
+  for (const name of ["maxEntryBytes", "maxMessageBytes"] as const) {
+    if ((raft[name] ?? 0) > payloadBytesMax) {
+      throw new RangeError(
+        `expected raft.${name} to be at most ${payloadBytesMax} (15 MiB), got ${raft[name]}`,
+      );
+    }
+  }
   const listen = parseAddress(options.listen, "listen", 0);
   const advertise =
     options.advertise === undefined ? undefined : parseAddress(options.advertise, "advertise");
@@ -108,6 +121,20 @@ export function resolveOptions(options: ReplicaOptions<unknown, unknown>): Resol
     timeoutMs,
     raft: resolveRaftNodeOptions({ proposalTimeoutMs, ...raft, readTimeoutMs: timeoutMs }),
   };
+}
+
+/** @throws {TypeError} if the options of a call are anything but `{ signal }` */
+export function assertCallOptions(caller: string, options: CallOptions): void {
+  if (options instanceof AbortSignal)
+    throw new TypeError(`${caller} takes its signal in an object: pass { signal }`);
+  assertOptionNames(caller, options, ["signal"]);
+  assertSignal(options.signal);
+}
+
+function assertSignal(signal: AbortSignal | undefined): void {
+  if (signal !== undefined && typeof signal?.throwIfAborted !== "function") {
+    throw new TypeError(`expected signal to be an AbortSignal, got ${typeof signal}`);
+  }
 }
 
 function assertSecret(secret: unknown, addresses: readonly Address[]): void {

@@ -89,3 +89,22 @@ it("refuses a used machine, a directory in use, and that of another id", async (
   await expect(open("b", { directory: `${root}/a` })).rejects.toMatchObject({ code: "RAFT_WRONG_NODE" });
   expect(await (await open("a")).list()).toEqual([]);
 });
+
+it.each<[string, unknown]>([
+  ["a signal in place of the options", AbortSignal.abort()],
+  ["a timeout in place of the options", 1000],
+  ["a misspelled option", { sginal: AbortSignal.abort() }],
+])("refuses %s of a call", async (_, options) => {
+  const a = await (await replicas()).open("a");
+  await expect(a.execute("x", options as never)).rejects.toThrow(TypeError);
+  await expect(a.read(() => {}, options as never)).rejects.toThrow(TypeError);
+  expect(await a.list()).toEqual([]);
+});
+
+it("replicates a command of the largest size that the options allow", async () => {
+  const { open } = await replicas();
+  const raft = { maxEntryBytes: 15 << 20, maxMessageBytes: 15 << 20, electionTimeoutMs: 5_000 };
+  const a = await open("a", { raft });
+  const b = await open("b", { join: [a.address], raft });
+  expect(await b.execute(Buffer.alloc(raft.maxEntryBytes - 256))).toBe(1);
+});

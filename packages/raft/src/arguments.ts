@@ -53,8 +53,13 @@ export function describeValue(value: unknown, expected: "string" | "number" | "b
   return typeof value === expected ? text : `the ${typeof value} ${text}`;
 }
 
-/** @throws {TypeError} if `options` has a field that is not in `names`, which would otherwise have no effect */
+/** @throws {TypeError} if `options` is no object, or has a field that is not in `names`, which would otherwise have no effect */
 export function assertOptionNames(caller: string, options: object, names: readonly string[]): void {
+  if (typeof options !== "object" || options === null) {
+    throw new TypeError(
+      `expected ${caller} to get an object with options, got ${describeValue(options, "number")}`,
+    );
+  }
   const unknown = Object.keys(options).find((name) => !names.includes(name));
   if (unknown !== undefined) {
     throw new TypeError(`${caller} has no option ${unknown}: its options are ${names.join(", ")}`);
