@@ -28,14 +28,14 @@ export class PendingReads {
   #confirmed: Confirmed[] = [];
   /** The reads whose asynchronous query has started. */
   readonly #running = new Set<PendingRead>();
-  readonly #engine: Pick<Engine, "nextRequestId" | "wake">;
+  readonly #engine: Pick<Engine, "nextRequestId" | "options" | "wake">;
   #count = 0;
 
   constructor(
     maxReads: number,
     timeoutTicks: number,
     retryTicks: number,
-    engine: Pick<Engine, "nextRequestId" | "wake">,
+    engine: Pick<Engine, "nextRequestId" | "options" | "wake">,
   ) {
     this.#engine = engine;
     this.#maxReads = maxReads;
@@ -149,7 +149,8 @@ export class PendingReads {
     for (const read of this.#running) {
       if (read.deadline <= now) {
         this.#running.delete(read);
-        this.#end(read, new RaftError("RAFT_TIMEOUT", "the query did not finish within readTimeoutMs"));
+        const { readTimeoutMs } = this.#engine.options;
+        this.#end(read, new RaftError("RAFT_TIMEOUT", `the query did not finish within ${readTimeoutMs} ms`));
       }
     }
     this.#queue = this.#queue.filter((read) => inTime(read, "no leader confirmed the read"));

@@ -142,7 +142,8 @@ export class StateMachine<Result> {
       if (error instanceof RaftError) {
         throw error;
       }
-      throw new RaftError("RAFT_FSM_FAILED", "the state machine threw an error", {
+      const reason = error instanceof Error ? `: ${error.message}` : "";
+      throw new RaftError("RAFT_FSM_FAILED", `the state machine threw an error${reason}`, {
         cause: error,
       });
     } finally {

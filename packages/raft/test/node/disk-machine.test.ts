@@ -139,5 +139,8 @@ it("applies no entries while a query runs, for at most readTimeoutMs", async () 
   const hanging = node.read(query(new Promise(() => {}))).catch((error: unknown) => error);
   await trio.clock.until(() => queries === 2);
   await trio.run(node.propose(bytes("y")));
-  expect(await hanging).toMatchObject({ code: "RAFT_TIMEOUT" });
+  expect(await hanging).toMatchObject({
+    code: "RAFT_TIMEOUT",
+    message: expect.stringMatching(/within \d+ ms$/),
+  });
 });
