@@ -57,6 +57,9 @@ export async function admit(
       } catch (error) {
         obstacle = RaftError.from(error);
         if (obstacle.code === "RAFT_WRONG_INCARNATION" || obstacle.code === "RAFT_WRONG_NODE") throw obstacle;
+        // The leader may be among the replicas that did not respond, for example because of another secret.
+        if (found.replicas.every(({ leaderAddress }) => leaderAddress === undefined))
+          obstacle = found.errors[0] ?? obstacle;
       }
     }
     if (attempt > silentAttempts)

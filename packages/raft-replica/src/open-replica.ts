@@ -20,7 +20,7 @@ import { Membership } from "./membership.ts";
 import type { Description, Request } from "./membership-calls.ts";
 import { makeChange } from "./membership-changes.ts";
 import { assertCallOptions, type ReplicaOptions, type ResolvedOptions, resolveOptions } from "./options.ts";
-import { PeerNetwork } from "./peer-network.ts";
+import { handshakeError, PeerNetwork } from "./peer-network.ts";
 import type { Member, Replica } from "./replica.ts";
 
 /**
@@ -84,7 +84,7 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
     this.#transport = new ConnectTransport({
       addressOf,
       ...(tls && { tls }),
-      onError: (error) => report(error),
+      onError: (error, peer) => this.#reportOfPeer(error, peer),
       clock,
       random,
     });
@@ -231,7 +231,7 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
     });
     const membership = new Membership({ node, network: this.#network, clusterId, address, options, signal });
     this.#parts = { node, executor, membership };
-    node.on("degraded", ({ error }) => this.#report(error));
+    node.on("degraded", ({ error, peer }) => this.#reportOfPeer(error, peer));
     node.on("diverged", ({ ids, index, hasQuorum }) => {
       const finding = hasQuorum
         ? `the state of ${ids.join(", ")} differs from the majority's at entry ${index}`
@@ -266,6 +266,13 @@ class RunningReplica<Command, Result> implements Replica<Command, Result> {
     }
     await makeChange({ node: this.node, network: this.#network, signal: this.#abort.signal }, request);
     return undefined;
+  }
+
+  /** Reports an error of the node or the transport, which may concern a peer. */
+  #reportOfPeer(error: RaftError, peer: string | undefined): void {
+    // A peer refuses calls with RAFT_STOPPED for a moment whenever it starts or stops.
+    if (error.code === "RAFT_STOPPED") return;
+    this.#report((peer !== undefined && handshakeError(peer, error.cause)) || error);
   }
 
   #fail(error: unknown): void {

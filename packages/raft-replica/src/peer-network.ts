@@ -19,6 +19,7 @@ const callPath = "/mon.replica.v1/Call";
 const bodyBytesMax = 256 * 1024;
 /** Node supports a pre-shared key in TLS 1.3 only with a cipher that uses SHA-256. */
 const pskOptions = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
+const secretAdvice = "Check that it is a replica with the same secret";
 
 type Response = { readonly value: unknown } | { readonly code: RaftErrorCode; readonly message: string };
 
@@ -93,12 +94,15 @@ export class PeerNetwork {
       stream.end(JSON.stringify(request));
       response = await readJson(stream);
     } catch (cause) {
-      const { code = "", message } = ((cause as Error).cause ?? cause) as NodeJS.ErrnoException;
-      const hint =
-        code === "ECONNREFUSED" || signal.aborted ? "" : ". Check that it is a replica with the same secret";
-      throw new RaftError("RAFT_UNREACHABLE", `${address} cannot be reached: ${message.trim()}${hint}`, {
-        cause,
-      });
+      const failure = ((cause as Error).cause ?? cause) as NodeJS.ErrnoException;
+      const { code, message } = failure;
+      const hint = code === "ECONNREFUSED" || signal.aborted ? "" : `. ${secretAdvice}`;
+      throw (
+        handshakeError(address, failure) ??
+        new RaftError("RAFT_UNREACHABLE", `${address} cannot be reached: ${message.trim()}${hint}`, {
+          cause,
+        })
+      );
     } finally {
       signal.removeEventListener("abort", abort);
       connection.destroy();
@@ -114,6 +118,13 @@ export class PeerNetwork {
     for (const socket of this.#sockets) socket.destroy();
     await closed;
   }
+}
+
+/** Returns an error in place of one of OpenSSL, whose text does not tell that the secrets differ. For any other cause it returns undefined. */
+export function handshakeError(peer: string, cause: unknown): RaftError | undefined {
+  if (!String((cause as NodeJS.ErrnoException | undefined)?.code).startsWith("ERR_SSL_")) return undefined;
+  const message = `${peer} cannot be reached: the TLS handshake failed. ${secretAdvice}`;
+  return new RaftError("RAFT_UNREACHABLE", message, { cause });
 }
 
 async function respond(

@@ -15,7 +15,7 @@ export function contentOf(value: unknown, what: string): Content {
   if (value instanceof Uint8Array) return value;
   if (survivesJson(value)) return stringifyResult(value);
   throw new TypeError(
-    `${what} must be a Uint8Array or a JSON value, without undefined, NaN, nested bytes, or instances of classes such as Map and Date`,
+    `${what} must be a Uint8Array or a JSON value, without undefined, NaN, Infinity, nested bytes, or instances of classes such as Map and Date`,
   );
 }
 

@@ -151,3 +151,24 @@ it("refuses the id of a learner that is still catching up", async () => {
   await expect(second).rejects.toThrow("has the id d too");
   expect(await rolesOf(await first)).toEqual(["a", "d"]);
 });
+
+it("reports no error while replicas start and join", async () => {
+  const { open } = await replicas();
+  const join = await freePorts(3);
+  const codes: string[] = [];
+  const onError = ({ code }: RaftError) => codes.push(code);
+  await Promise.all(["a", "b", "c"].map((id, at) => open(id, { listen: join[at]!, join, onError })));
+  expect(codes).not.toContain("RAFT_STOPPED");
+});
+
+it("names the secret when a member restarts with another one", async () => {
+  const { open } = await replicas();
+  const a = await open("a", { secret });
+  const b = await open("b", { join: [a.address], secret });
+  await b.close();
+  const reported = Promise.withResolvers<RaftError>();
+  await open("b", { secret: "x".repeat(32), onError: reported.resolve });
+  expect((await reported.promise).message).toBe(
+    "a cannot be reached: the TLS handshake failed. Check that it is a replica with the same secret",
+  );
+});

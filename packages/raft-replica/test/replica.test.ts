@@ -108,3 +108,15 @@ it("replicates a command of the largest size that the options allow", async () =
   const b = await open("b", { join: [a.address], raft });
   expect(await b.execute(Buffer.alloc(raft.maxEntryBytes - 256))).toBe(1);
 });
+
+it("says in the message why a snapshot has failed", async () => {
+  const a = await (await replicas()).open("a", {
+    machine: Object.assign(new List(), {
+      apply() {
+        return this.items.push(Infinity);
+      },
+    } as Partial<List> & ThisType<List>),
+  });
+  await a.execute("x");
+  await expect(a.node.snapshot()).rejects.toThrow(/an item of a snapshot must be .* Infinity/);
+});
