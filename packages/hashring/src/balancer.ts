@@ -1,3 +1,4 @@
+import { isAccepted } from "./filtered-walk.ts";
 import { assertOptions } from "./options-check.ts";
 import type { HashRing } from "./ring.ts";
 
@@ -32,6 +33,8 @@ export class Balancer {
 
   /** @throws {TypeError | RangeError} when an option is unknown or invalid */
   constructor(ring: HashRing, options: BalancerOptions = {}) {
+    if (typeof ring?.ownerWhere !== "function")
+      throw new TypeError("expected a ring as the first argument of Balancer, and options as the second");
     assertOptions("Balancer", options, ["loadFactor"]);
     const { loadFactor = 1.25 }: BalancerOptions = options;
     if (typeof loadFactor !== "number" || !(loadFactor >= 1 && loadFactor < Number.POSITIVE_INFINITY))
@@ -56,7 +59,7 @@ export class Balancer {
     let totalWeight = 0;
     let totalLoad = 1;
     for (const { id, weight } of this.ring.placedMembers) {
-      if (accepts !== undefined && !accepts(id)) continue;
+      if (accepts !== undefined && !isAccepted(accepts, id)) continue;
       weights.set(id, weight);
       totalWeight += weight;
       totalLoad += this.loadOf(id);

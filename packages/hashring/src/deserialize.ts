@@ -1,5 +1,6 @@
 import { RingError } from "./errors.ts";
 import type { MemberOptions } from "./member.ts";
+import { assertOptions } from "./options-check.ts";
 import type { RingParameters } from "./parameters.ts";
 import { createRing, type HashRing } from "./ring.ts";
 import type { RingHash } from "./ring-hash.ts";
@@ -9,13 +10,13 @@ import { FORMAT_VERSION } from "./serialized-ring.ts";
  * Parses the output of {@link HashRing.serialize}, from this version or an earlier one, and verifies the fingerprint of the
  * rebuilt ring.
  *
- * @param hashes - custom hashes that the serialized ring may use in addition to the built-in ones
+ * @param options - `hashes` are custom hashes that the serialized ring may use in addition to the built-in ones
  * @throws {RingError} RING_MALFORMED, RING_UNSUPPORTED_VERSION, RING_UNKNOWN_HASH, RING_FINGERPRINT_MISMATCH
  */
-export function deserializeRing(
-  text: string,
-  { hashes = [] }: { hashes?: readonly RingHash[] } = {},
-): HashRing {
+export function deserializeRing(text: string, options: { hashes?: readonly RingHash[] } = {}): HashRing {
+  const { hashes = [] } = options;
+  // `Array.map` passes an index as the second argument.
+  if (typeof options !== "number") assertOptions("deserializeRing", options, ["hashes"]);
   const { version, fingerprint, parameters, members } = parseObject(text);
   if (typeof version !== "number") throw malformed(`expected a version number, got ${typeof version}`);
   if (version !== 1 && version !== FORMAT_VERSION) {

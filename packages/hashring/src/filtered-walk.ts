@@ -30,9 +30,19 @@ export function pickAccepted(
     if (seen.has(owners[i]!)) continue;
     seen.add(owners[i]!);
     const member = members[owners[i]!]!;
-    if (accepts(member.id) && !tryPick(member, 1)) waiting.push(member);
+    if (isAccepted(accepts, member.id) && !tryPick(member, 1)) waiting.push(member);
   }
   for (let zoneLimit = 2; picked.length < n && waiting.length > 0; zoneLimit++)
     waiting = waiting.filter((member) => !tryPick(member, zoneLimit));
   return picked;
+}
+
+/** Calls a predicate of the user. @throws {TypeError} if it is asynchronous, because its promise would count as true */
+export function isAccepted(accepts: (id: string) => boolean, id: string): boolean {
+  const result: unknown = accepts(id);
+  if (typeof result === "object" && result !== null && "then" in result)
+    throw new TypeError(
+      "the predicate returned a promise: make it synchronous, for example with a Set of healthy members",
+    );
+  return Boolean(result);
 }

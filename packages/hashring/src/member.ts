@@ -1,3 +1,4 @@
+import { assertOptions } from "./options-check.ts";
 import { MAX_POINTS_PER_MEMBER } from "./parameters.ts";
 
 /** A node that can own keys, as passed in by the caller. */
@@ -34,7 +35,7 @@ const encoder = new TextEncoder();
 /**
  * Validates a member and fills in its defaults.
  *
- * @throws {TypeError} when a field has the wrong type
+ * @throws {TypeError} when a field is unknown, or has the wrong type
  * @throws {RangeError} when a field is out of range
  */
 export function resolveMember(member: MemberOptions): Member {
@@ -43,11 +44,11 @@ export function resolveMember(member: MemberOptions): Member {
   }
   const { id, weight = 1, zone } = member;
   assertName("member id", id);
-  // Other fields are allowed, because members are often the caller's own records.
   if ("vnodes" in member)
     throw new TypeError(
       `member ${id} has no field vnodes: set its weight, which multiplies parameters.vnodes`,
     );
+  assertOptions(`member ${id}`, member, ["id", "weight", "zone"], "field");
   if (typeof weight !== "number") {
     throw new TypeError(`expected weight of ${id} to be a number, got ${typeof weight}`);
   }

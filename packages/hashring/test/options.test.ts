@@ -1,11 +1,12 @@
 import { expect, it } from "vitest";
-import { createRing } from "../src/index.ts";
+import { Balancer, createRing, deserializeRing } from "../src/index.ts";
 import { defaults } from "../src/parameters.ts";
 
 it.each([
   [{ vnodes: 10 }, "pass it as { parameters: { vnodes } }"],
   [{ replicationFactor: 3 }, "pass it as { parameters: { replicationFactor } }"],
   [{ members: [{ id: "a", vnodes: 3 }] }, "set its weight"],
+  [{ members: [{ id: "a", wieght: 0 }] }, "member a has no field wieght: its fields are id, weight, zone"],
   [{ nodes: [] }, "createRing has no option nodes: its options are members"],
   [{ parameters: { replicas: 10 } }, "createRing has no parameter replicas"],
 ])("refuses the unknown option in %j", (options, message) => {
@@ -13,7 +14,7 @@ it.each([
 });
 
 it.each([
-  { members: [{ id: "a", port: 1 }] },
+  { members: [{ id: "a", $typeName: "mon.v1.Member" }] },
   { parameters: { $typeName: "mon.v1.RingParameters" } },
   { members: [], parameters: defaults, hashes: [] },
 ])("builds the default ring from %j", (options) => {
@@ -33,4 +34,18 @@ it("refuses a second argument, and vnodes of an added member", () => {
 it.each(["5", 5n])("names the type of the timestamp %o", (timeMs) => {
   const ring = createRing({ members: [{ id: "a" }] });
   expect(() => ring.ownerOf("h", timeMs as never)).toThrow(`got 5 of type ${typeof timeMs}`);
+});
+
+it("refuses an unknown option of deserializeRing, and a Balancer without a ring", () => {
+  const text = createRing().serialize();
+  expect(() => deserializeRing(text, { hash: [] } as never)).toThrow("deserializeRing has no option hash");
+  expect([text].map(deserializeRing as (text: string) => unknown)).toHaveLength(1);
+  expect(() => new Balancer({ loadFactor: 2 } as never)).toThrow("expected a ring");
+});
+
+it("refuses an asynchronous predicate, whose promise would accept every member", () => {
+  const ring = createRing({ members: [{ id: "a" }] });
+  const accepts = (async () => false) as never;
+  expect(() => ring.ownerWhere("k", accepts)).toThrow("returned a promise");
+  expect(() => new Balancer(ring).acquire("k", accepts)).toThrow("returned a promise");
 });
