@@ -1,4 +1,5 @@
-import { isAccepted } from "./filtered-walk.ts";
+import { isAccepted, membersWithoutPoints } from "./filtered-walk.ts";
+import type { Member } from "./member.ts";
 import { assertOptions } from "./options-check.ts";
 import type { HashRing } from "./ring.ts";
 
@@ -51,15 +52,14 @@ export class Balancer {
   /**
    * Picks a member for a key, and adds one to its load. O(members).
    *
-   * @param accepts - is called once for each member; the load is divided among those that it accepts
-   * @returns undefined if no accepted member can own keys
+   * @param accepts - is called at most once for each member; the load is divided among those that it accepts
+   * @returns undefined if no accepted member has a positive weight
    */
   acquire(key: string | Uint8Array, accepts?: (id: string) => boolean): Lease | undefined {
     const weights = new Map<string, number>();
     let totalWeight = 0;
     let totalLoad = 1;
-    for (const { id, weight } of this.ring.placedMembers) {
-      if (accepts !== undefined && !isAccepted(accepts, id)) continue;
+    for (const { id, weight } of this.#candidates(accepts)) {
       weights.set(id, weight);
       totalWeight += weight;
       totalLoad += this.loadOf(id);
@@ -68,6 +68,15 @@ export class Balancer {
     const limitPerWeight = (this.#loadFactor * totalLoad) / totalWeight;
     const id = this.ring.ownerWhere(key, (id) => this.loadOf(id) < limitPerWeight * (weights.get(id) ?? 0));
     return id === undefined ? undefined : this.#lease(id);
+  }
+
+  /** Returns the members among which the load is divided. As in `ownerWhere`, those without points count only if no other does. */
+  #candidates(accepts: ((id: string) => boolean) | undefined): readonly Member[] {
+    const { members, placedMembers } = this.ring;
+    if (accepts === undefined) return placedMembers;
+    const passes = ({ id }: Member): boolean => isAccepted(accepts, id);
+    const accepted = placedMembers.filter(passes);
+    return accepted.length > 0 ? accepted : membersWithoutPoints(members, placedMembers).filter(passes);
   }
 
   #lease(id: string): Lease {

@@ -240,7 +240,8 @@ export class HashRing {
 
   /**
    * Returns the first member clockwise from a key that `accepts`, or undefined if there is none. The keys of a member that is skipped
-   * spread over the others, and no other key moves.
+   * spread over the others, and no other key moves. With ketama and unequal weights, the result may differ from that of a ring
+   * without the skipped members, because such a ring has other points.
    *
    * @param accepts - is called at most once for each member, in the order of preference
    * @example
@@ -257,8 +258,8 @@ export class HashRing {
     n: number = this.parameters.replicationFactor,
   ): string[] {
     assertCopies(n);
-    const start = this.#points.at(this.#hash.position(key, this.#seed));
-    return pickAccepted(this.#points, this.members, this.placedMembers.length, start, n, accepts);
+    const position = this.#hash.position(key, this.#seed);
+    return pickAccepted(this.#points, this.members, this.placedMembers, position, n, accepts);
   }
 
   /** Like {@link owners}, for a host's report at a timestamp. It also throws the errors of {@link ownerOf}. */

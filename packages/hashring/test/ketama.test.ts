@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import KetamaRing from "hashring";
 import { expect, it } from "vitest";
-import { createRing, deserializeRing, type HashRing } from "../src/index.ts";
+import { Balancer, createRing, deserializeRing, type HashRing } from "../src/index.ts";
 import { check } from "./arbitraries.ts";
 
 const keys = [...Array.from({ length: 300 }, (_, i) => `user:${i}`), "", "höst", "😀", "\ud800x"];
@@ -62,4 +62,15 @@ it("treats a member of weight 0 as absent, and survives serialization", () => {
 
 it("refuses a number of points that digests cannot give", () => {
   expect(() => ringOf({ a: 1 }, 150)).toThrow("expected vnodes to be a multiple of 4 with ketama, got 150");
+});
+
+it("falls back to members that are too light for a point, when no other is accepted", () => {
+  const ring = ringOf({ a: 1, b: 1, drained: 0, heavy: 1_000 });
+  expect(ring.placedMembers.map(({ id }) => id)).toEqual(["heavy"]);
+  const isHealthy = (id: string) => id !== "heavy";
+  expect(new Set(keys.map((key) => ring.ownerWhere(key, isHealthy)))).toEqual(new Set(["a", "b"]));
+  expect(ring.ownersWhere("k", isHealthy, 3).sort()).toEqual(["a", "b"]);
+  expect(ring.ownersWhere("k", () => true, 3)).toEqual(ring.owners("k", 3));
+  expect(ring.ownerWhere("k", (id) => id === "drained")).toBeUndefined();
+  expect(new Balancer(ring).acquire("k", isHealthy)?.id).toBe(ring.ownerWhere("k", isHealthy));
 });
