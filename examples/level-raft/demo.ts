@@ -22,6 +22,9 @@ let a = await open("a", []);
 await Promise.all(Array.from({ length: 100 }, () => a.replica.execute({ account: "ada", amount: 10 })));
 await a.show("has applied 100 deposits of 10");
 
+await a.replica.execute(JSON.parse("null"));
+await a.show("has refused a bad command");
+
 await a.close();
 a = await open("a", []);
 await a.show("has restarted");

@@ -7,11 +7,17 @@ export interface Deposit {
   readonly amount: number;
 }
 
+function isDeposit(command: unknown): command is Deposit {
+  const { account, amount } = (command ?? {}) as Partial<Deposit>;
+  // LevelDB stores keys as UTF-8, in which all lone surrogates are equal.
+  return typeof account === "string" && account.isWellFormed() && Number.isSafeInteger(amount);
+}
+
 /** The key of the last applied index. The keys of accounts have a prefix. */
 const indexKey = "index";
 
-/** The balances of accounts, in LevelDB. The result of a deposit is the new balance. */
-export class Ledger implements DiskMachine<Deposit, number> {
+/** The balances of accounts, in LevelDB. The result of a deposit is the new balance, or undefined if it is refused. */
+export class Ledger implements DiskMachine<Deposit, number | undefined> {
   readonly #db: Level<string, number>;
 
   constructor(directory: string) {
@@ -26,10 +32,18 @@ export class Ledger implements DiskMachine<Deposit, number> {
     return (await this.#db.get(indexKey)) ?? 0;
   }
 
-  async applyBatch(commands: readonly TimedCommand<Deposit>[], index: number): Promise<number[]> {
+  /** A bad command must not throw: it is in the log, so it would stop every replica, also after a restart. */
+  async applyBatch(
+    commands: readonly TimedCommand<unknown>[],
+    index: number,
+  ): Promise<(number | undefined)[]> {
     const changed = new Map<string, number>();
-    const results: number[] = [];
+    const results: (number | undefined)[] = [];
     for (const { command } of commands) {
+      if (!isDeposit(command)) {
+        results.push(undefined);
+        continue;
+      }
       const key = `account/${command.account}`;
       const balance = (changed.get(key) ?? (await this.#db.get(key)) ?? 0) + command.amount;
       changed.set(key, balance);
