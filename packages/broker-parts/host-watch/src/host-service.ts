@@ -96,7 +96,10 @@ export function createHostService(deps: HostServiceDeps): ServiceImpl<typeof Hos
     async getHost({ key }) {
       const host = await hosts.find(key);
       if (host === undefined)
-        throw new ConnectError(`key: host ${key.slice(0, 128)} is not watched`, Code.NotFound);
+        throw new ConnectError(
+          `host ${key.slice(0, 128)} is not watched: it is unknown, has ended, or found no place at the limit of hosts`,
+          Code.NotFound,
+        );
       return {
         host: wholeMessage(host, hosts.ownerOf(host.key)),
         checks: [...host.checks].map(([checkId, check]) => checkMessage(checkId, check)),

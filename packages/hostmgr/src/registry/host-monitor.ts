@@ -107,12 +107,15 @@ export class HostMonitor {
     this.#deps = deps;
     this.#clock = clock;
     this.#registry = registry;
+    this.#share = new HostShare(self, ownerOf);
     this.#admission = new HostAdmission({
       clock,
       registry,
+      share: this.#share,
+      peers: () => deps.peers?.().all ?? 0,
+      isRecorded: (key) => agreed.record(key) !== undefined,
       evict: (key) => (this.isMine(key) ? this.unsee(key, "report") : registry.disinherit(key)),
     });
-    this.#share = new HostShare(self, ownerOf);
     this.#condition = condition;
     this.#opinions = opinions;
     this.#failing = new FailingHosts(
@@ -224,7 +227,8 @@ export class HostMonitor {
     if (kind === "history" && known !== undefined && !isHistoryOnly(known) && !isBehind) return known;
     const before = address === undefined ? undefined : this.#registry.keyAt(address);
     this.#followClock();
-    if (before === undefined && known === undefined) this.#admission.admitSighted(key, sighting);
+    if (before === undefined && known === undefined && !this.#admission.admitSighted(key, sighting))
+      return undefined;
     const profileOf = (seen: Host): HostProfile =>
       this.#reports.withRhythm(seen.key, profileAfter(seen, kind!, sighting, this.#reports.shortLivedMs));
     const host = this.#registry.see(sighting, kind && profileOf);
@@ -416,28 +420,27 @@ export class HostMonitor {
     const transitions: RegistryTransition[] = [];
     const recordOf = (key: string): HostRecord | undefined => agreed.record(key);
     const all = keys ?? Array.from(agreed.records(), ({ key }) => key);
+    // Deletions come first, because they may have made room for new hosts.
+    for (const key of keys ?? Array.from(this.#registry.hosts, ({ key }) => key))
+      if (!this.isMine(key) && this.host(key) !== undefined && recordOf(key) === undefined)
+        this.#registry.disinherit(key);
     for (const key of all) {
       if (this.isMine(key)) {
+        this.#admission.settle(key);
         // This broker owns the host, but a broker with an older ring may have overwritten its record. Compare it again.
         this.#reports.takeRecordedAge(key, recordOf);
         this.#writer.touched(key);
         continue;
       }
       const record = agreed.record(key);
-      if (record === undefined) {
-        this.#registry.disinherit(key);
-        this.#gone.delete(key);
-      } else if (!this.#gone.has(key) || !this.#share.owns(key)) {
+      if (record === undefined) this.#gone.delete(key);
+      else if (!this.#gone.has(key) || !this.#share.owns(key)) {
         this.#admission.admitRecorded(record);
         const transition = this.#registry.inherit(record);
         if (transition !== undefined) transitions.push(transition);
         // A host beyond the limit stays in the replicated records.
         if (this.#registry.host(key) !== undefined && this.#share.add(key)) this.#takeOver(key);
       }
-    }
-    if (keys === undefined) {
-      for (const { key } of [...this.#registry.hosts])
-        if (!this.isMine(key) && agreed.record(key) === undefined) this.#registry.disinherit(key);
     }
     this.#feed.publish(transitions);
   }
@@ -646,6 +649,7 @@ export class HostMonitor {
   }
 
   #unwatch(key: string): void {
+    this.#admission.settle(key);
     this.#checks.delete(key);
     this.#failing.forget(key);
     this.#reports.forget(key);

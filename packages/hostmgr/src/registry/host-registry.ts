@@ -87,7 +87,12 @@ export class HostRegistry {
   }
 
   get isFull(): boolean {
-    return this.#hosts.size >= this.#hostsMax;
+    return this.room <= 0;
+  }
+
+  /** The number of further hosts that fit. */
+  get room(): number {
+    return this.#hostsMax - this.#hosts.size;
   }
 
   get hosts(): IterableIterator<Host> {

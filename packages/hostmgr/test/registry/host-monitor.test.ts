@@ -694,13 +694,17 @@ it("machines take the places of functions on every broker, and are counted when 
   const see = (hostId: string, kind: "instance" | "machine") =>
     monitor.see({ source: "report", hostId, kind, atMs: world.clock.now() });
   const keysOf = (id: string) => [...world.broker(id).monitor.hosts].map(({ key }) => key).sort();
+  const report = async (keys: string[], kind: "instance" | "machine") => {
+    for (let round = 0; round < 3; round++) {
+      for (const key of keys) see(key, kind);
+      await world.clock.advance(15_000);
+    }
+  };
   world.start();
-  for (const key of ["f1", "f2", "f3", "f4"]) see(key, "instance");
-  await world.clock.advance(15_000);
+  await report(["f1", "f2", "f3", "f4"], "instance");
   expect([keysOf("b"), monitor.stats().unwatched]).toEqual([["f1", "f2", "f3"], 0]);
 
-  for (const key of ["m1", "m2", "m3", "m4"]) see(key, "machine");
-  await world.clock.advance(15_000);
+  await report(["m1", "m2", "m3", "m4"], "machine");
   const machines = ["m1", "m2", "m3"];
   expect([keysOf("a"), keysOf("b"), monitor.stats().unwatched]).toEqual([machines, machines, 1]);
 
@@ -710,4 +714,53 @@ it("machines take the places of functions on every broker, and are counted when 
   monitor.unsee("m1", "report");
   see("m4", "machine");
   expect([keysOf("a"), monitor.stats().unwatched]).toEqual([["m2", "m3", "m4"], 0]);
+});
+
+describe("a full cluster", () => {
+  const ids = ["a", "b", "c"];
+  const ownerOf = (key: string) => key[0];
+  const keysOf = (world: Brokers) =>
+    world.brokers.map(({ monitor }) => [...monitor.hosts].map(({ key }) => key).sort());
+  const see = (world: Brokers, hostId: string, kind: "sender" | "machine") =>
+    world.broker(hostId[0]!).monitor.see({ source: "report", hostId, kind, atMs: world.clock.now() });
+
+  it("watches no more hosts than each broker can know, however fast they come", async () => {
+    await using world = new Brokers(ids, ownerOf, { registry: { hostsMax: 12 } }, []);
+    world.start();
+    for (let round = 0; round < 3; round++) {
+      for (const id of ids) for (let i = 0; i < 12; i++) see(world, `${id}${i}`, "machine");
+      await world.clock.advance(30_000);
+    }
+    const recorded = [...world.broker("a").fsm.records()].map(({ key }) => key).sort();
+    expect(recorded).toHaveLength(12);
+    expect(keysOf(world)).toEqual([recorded, recorded, recorded]);
+    expect(world.brokers.map(({ monitor }) => monitor.stats().unwatched)).toEqual([8, 8, 8]);
+  });
+
+  it("gives the place of a host that has not reported since a takeover to one that reports", async () => {
+    await using world = new Brokers(ids, ownerOf, { registry: { hostsMax: 2 } }, []);
+    world.start();
+    for (const key of ["a1", "b1"]) see(world, key, "sender");
+    await world.clock.advance(15_000);
+    world.handsOver = false;
+    await world.reshare(() => "c");
+    expect(see(world, "c1", "sender")).toBeUndefined();
+    await world.clock.advance(620_000);
+    expect(see(world, "c1", "sender")).toMatchObject({ key: "c1" });
+    await world.clock.advance(15_000);
+    expect(keysOf(world)).toEqual(ids.map(() => ["b1", "c1"]));
+  });
+
+  it("tells every broker of a host that is down, if they have admitted too many", async () => {
+    await using world = new Brokers(ids, ownerOf, { registry: { hostsMax: 2 } });
+    world.start();
+    for (const hostId of ["a1", "b1", "c1"])
+      world.broker(hostId[0]!).monitor.see({ source: "file", hostId, atMs: world.clock.now() });
+    await world.clock.advance(60_000);
+    expect(world.broker("a").monitor.host("c1")).toBeUndefined();
+    world.dead.add("c1");
+    await world.clock.advance(600_000);
+    expect(world.brokers.map(({ monitor }) => monitor.host("c1")?.state)).toEqual(["down", "down", "down"]);
+    expect(world.brokers.map(({ id, monitor }) => monitor.isMine(`${id}1`))).toEqual([true, true, true]);
+  });
 });
