@@ -259,8 +259,8 @@ export const FINDING_PHRASES: Readonly<Record<string, string>> = {
   "nothing current is known of []": "$1 的当前状态未知",
   "check that the sender runs, and that its queue to the brokers drains":
     "请检查发送方是否在运行，以及其发往 Broker 的队列是否在消化",
-  "# {} not watched, because this broker has reached its limit of # hosts":
-    "此 Broker 已达到 $3 台主机的上限，因此 $1 台机器未被监控",
+  "at least # {} not watched, because this broker has reached its limit of # hosts":
+    "此 Broker 已达到 $3 台主机的上限，因此至少有 $1 台机器未被监控",
   "their samples are stored, but no alert fires when they stop":
     "它们的样本仍会存储，但停止上报时不会触发告警",
   "remove the machines that will not return with `monctl hosts remove`, or give the broker more memory":

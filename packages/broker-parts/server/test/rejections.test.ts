@@ -41,7 +41,10 @@ describe("a finding about rejections", () => {
   it("keeps counting a sender that has paused, but no longer names it", () => {
     const paused = { hostId: "idle", lastMs: entry.lastMs - 400_000, firstMs: entry.lastMs - 500_000 };
     expect(findingsOf(0, {}, paused)).toMatchObject([
-      { summary: expect.not.stringContaining("idle"), meaning: expect.stringMatching(/^70 rejections/) },
+      {
+        summary: expect.stringContaining("from shop at 10.0.3.7 and others were"),
+        meaning: expect.stringMatching(/^70 rejections/),
+      },
     ]);
   });
 

@@ -48,7 +48,7 @@ function unwatchedFinding({ hosts, hostsMax }: NonNullable<SilenceFacts["unwatch
   return {
     kind: "hosts_unwatched",
     severity: "warning",
-    summary: `${counted(hosts, "machine")} not watched, because this broker has reached its limit of ${hostsMax} hosts`,
+    summary: `at least ${counted(hosts, "machine")} not watched, because this broker has reached its limit of ${hostsMax} hosts`,
     meaning: "their samples are stored, but no alert fires when they stop",
     remedy:
       "remove the machines that will not return with `monctl hosts remove`, or give the broker more memory",

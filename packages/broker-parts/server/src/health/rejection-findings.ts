@@ -75,7 +75,7 @@ function findingOf(
   return {
     kind,
     severity,
-    summary: printable(`${subject} from ${sendersText(named)} were ${verb} (${title})`),
+    summary: printable(`${subject} from ${sendersText(named, entries)} were ${verb} (${title})`),
     meaning: printable(
       count === 1 ? `1 ${noun} ${when} (${example})` : `${count} ${noun}s ${when} (the last: ${example})`,
     ),
@@ -85,9 +85,12 @@ function findingOf(
   };
 }
 
-function sendersText(entries: readonly RejectionEntry[]): string {
-  const names = new Set(entries.map(({ hostId, address }) => [hostId, address].filter(Boolean).join(" at ")));
-  const hasUnnamed = names.delete("");
+function sendersText(named: readonly RejectionEntry[], all: readonly RejectionEntry[]): string {
+  const nameOf = ({ hostId, address }: RejectionEntry): string =>
+    [hostId, address].filter(Boolean).join(" at ");
+  const names = new Set(named.map(nameOf));
+  names.delete("");
+  const hasUnnamed = all.some((entry) => !names.has(nameOf(entry)));
   const shown = [...names].sort().slice(0, namedSendersMax).join(", ");
   if (shown === "") return "some senders";
   return hasUnnamed || names.size > namedSendersMax ? `${shown} and others` : shown;
