@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { Catalogue } from "../src/catalogue/catalogue.ts";
 import { ConflictGuard } from "../src/conflicts/conflict-guard.ts";
+import { runsOf } from "../src/conflicts/known-values.ts";
 import { type Fragment, fragmentFromSamples, type HostRuns } from "../src/index.ts";
 
 const stored = { status: "stored", durability: "memory", copies: 1 } as const;
@@ -60,4 +61,36 @@ it("does not write a stored value again if a delete has run since it was read (P
     guard.whileDeleting({ selectors: [], range: { startMs: 0, endMs: 0 } }, async () => {}),
   );
   expect(await write(reportAt(2, 5))).toMatchObject({ status: "retry" });
+});
+
+it("compares the repeated reports of many hosts in few reads, each with the samples of its own host", async () => {
+  const reportOf = (host: number, value: number): Fragment => ({
+    ...fragmentFromSamples(`h${host}`, host === 0 ? 1 : 86_400_000 + host, [{ name: "a", value }]),
+    conflictCheck: "always",
+  });
+  const hosts = Array.from({ length: 1_500 }, (_, host) => host);
+  const catalogue = new Catalogue();
+  for (const host of hosts) catalogue.observe(reportOf(host, host));
+  const reads: number[] = [];
+  const guard = new ConflictGuard({
+    now: () => 0,
+    async *select({ hostIds = [], range }): AsyncGenerator<HostRuns> {
+      reads.push(hostIds.length);
+      for (const hostId of hostIds) {
+        const host = Number(hostId.slice(1));
+        const runs = runsOf(reportOf(host, host)).filter(
+          ({ timestampsMs: [atMs] }) => atMs! >= range.startMs && atMs! <= range.endMs,
+        );
+        yield { hostId, runs, missing: [] };
+      }
+    },
+  });
+  const fates = await guard.write(
+    hosts.map((host) => reportOf(host, host % 700 === 0 ? -1 : host)),
+    async (some, screen) => some.map((one) => screen(one, catalogue) ?? stored),
+  );
+  expect(reads).toEqual([1, 1_000, 499]);
+  expect(fates.flatMap((fate) => ("conflicts" in fate ? fate.conflicts! : []))).toMatchObject(
+    [0, 700, 1_400].map((storedValue) => ({ value: -1, storedValue })),
+  );
 });

@@ -1,16 +1,16 @@
 import type { Catalogue } from "../catalogue/catalogue.ts";
 import { DeletionFilter } from "../deletion/deletion-filter.ts";
 import { StoreError } from "../errors.ts";
-import { blockMs } from "../fragment/block.ts";
 import type { Fragment } from "../fragment/fragment.ts";
 import { hasColumns, lastTimestampOf } from "../fragment/fragment-columns.ts";
 import { type Matcher, matcherOfAny } from "../matcher/matcher.ts";
 import type { SeriesRun } from "../read/columns.ts";
 import { partLabel } from "../sample/histogram-part.ts";
-import type { Deletion, HostRuns, SampleSelector, ValueConflict, WriteFate } from "../store.ts";
+import type { Deletion, HostRuns, SampleSelector, WriteFate } from "../store.ts";
 import { TimeBudget } from "../time-budget.ts";
 import { KnownValues, runsOf } from "./known-values.ts";
 import { compareWithLastValues } from "./last-value-comparison.ts";
+import { groupsOf, joinedGroups, type Suspect, type SuspectGroup } from "./suspect-reads.ts";
 import { withStoredValues } from "./value-conflict.ts";
 
 /**
@@ -32,15 +32,6 @@ export interface ConflictGuardDeps {
   readonly now: () => number;
   /** Whether other processes write to the same data, so that the catalogue may lack the last values. */
   readonly isShared?: boolean;
-}
-
-/** A fragment that waits to be compared with the stored samples. */
-interface Suspect {
-  /** Its index in the write. */
-  readonly index: number;
-  readonly fragment: Fragment;
-  readonly isOptional: boolean;
-  conflicts: readonly ValueConflict[];
 }
 
 const retry = (reason: string): WriteFate => ({ status: "retry", reason, retryDelayMs: 1_000 });
@@ -86,21 +77,23 @@ export class ConflictGuard {
         : [],
     );
     const deleteSteps = this.#deleteSteps;
-    const compare = async (group: readonly Suspect[]): Promise<void> => {
+    const compare = async (read: readonly SuspectGroup[]): Promise<void> => {
       try {
-        if (!this.#isStrict && group.every(({ isOptional }) => isOptional))
-          await this.#budget.run(() => this.#compare(group));
-        else await this.#compare(group);
+        if (!this.#isStrict && read.every(isOptional)) await this.#budget.run(() => this.#compare(read));
+        else await this.#compare(read);
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
         // The other hosts may be on servers that respond.
-        for (const { index } of group) fates[index] = retry(error.message);
+        for (const { index } of read.flatMap(({ suspects }) => suspects)) fates[index] = retry(error.message);
       }
     };
     const groups = [...groupsOf(all)];
+    const reads = this.#deps.isShared
+      ? groups.map((group) => [group])
+      : [...Map.groupBy(groups, isOptional).values()].flatMap((alike) => [...joinedGroups(alike)]);
     const atOnce = this.#deps.isShared ? sharedReadsMax : 1;
-    for (let begin = 0; begin < groups.length; begin += atOnce)
-      await Promise.all(groups.slice(begin, begin + atOnce).map(compare));
+    for (let begin = 0; begin < reads.length; begin += atOnce)
+      await Promise.all(reads.slice(begin, begin + atOnce).map(compare));
     const suspects = all.filter(({ index }) => fates[index] === first[index]);
     const given = new Set(suspects.map(({ fragment }) => fragment));
     const second = await write(
@@ -156,20 +149,22 @@ export class ConflictGuard {
     return this.#budget.hasTime ? mayCompare : undefined;
   };
 
-  /** Finds the conflicts of one host's fragments, with the stored samples and with each other. */
-  async #compare(group: readonly Suspect[]): Promise<void> {
-    const { hostId, timestampMs: startMs } = group[0]!.fragment;
-    const endMs = group.reduce((end, { fragment }) => Math.max(end, lastTimestampOf(fragment)), startMs);
-    const suspects = group.toSorted((a, b) => a.index - b.index);
+  /** Finds the conflicts of some hosts' fragments, with the stored samples and with each other. @param groups - in order of time */
+  async #compare(groups: readonly SuspectGroup[]): Promise<void> {
+    const suspects = groups.flatMap((group) => group.suspects).sort((a, b) => a.index - b.index);
     const sent = suspects.map(({ fragment }) => runsOf(fragment));
-    const known = new KnownValues(hostId);
-    const selector = { hostIds: [hostId], matchers: matchersOf(sent.flat()), range: { startMs, endMs } };
-    for await (const { runs } of this.#deps.select(selector))
-      known.add(
-        runs.map((run) => ({ ...run, timestampsMs: run.timestampsMs.slice(), values: run.values.slice() })),
-      );
-    const overlapping = overlappingIn(group);
+    const knownOf = new Map(groups.map(({ hostId }) => [hostId, new KnownValues(hostId)]));
+    const range = { startMs: groups[0]!.startMs, endMs: Math.max(...groups.map(({ endMs }) => endMs)) };
+    const selector = { hostIds: [...knownOf.keys()].sort(), matchers: matchersOf(sent.flat()), range };
+    for await (const { hostId, runs } of this.#deps.select(selector))
+      knownOf
+        .get(hostId)
+        ?.add(
+          runs.map((run) => ({ ...run, timestampsMs: run.timestampsMs.slice(), values: run.values.slice() })),
+        );
+    const overlapping = new Set(groups.flatMap((group) => [...overlappingIn(group.suspects)]));
     for (const [at, suspect] of suspects.entries()) {
+      const known = knownOf.get(suspect.fragment.hostId)!;
       const conflicts = known.conflictsOf(sent[at]!);
       suspect.conflicts = conflicts;
       if (conflicts.length > 0) this.#lastConflictMs = this.#deps.now();
@@ -179,21 +174,8 @@ export class ConflictGuard {
   }
 }
 
-/** Groups fragments by host and by time, so that one read serves each group. Each group begins with its earliest fragment. */
-function* groupsOf(suspects: readonly Suspect[]): Generator<Suspect[], void, void> {
-  for (const ofHost of Map.groupBy(suspects, ({ fragment }) => fragment.hostId).values()) {
-    let group: Suspect[] = [];
-    let endMs = Number.NEGATIVE_INFINITY;
-    for (const suspect of ofHost.sort((a, b) => a.fragment.timestampMs - b.fragment.timestampMs)) {
-      if (group.length > 0 && suspect.fragment.timestampMs > endMs + blockMs) {
-        yield group;
-        group = [];
-      }
-      group.push(suspect);
-      endMs = Math.max(endMs, lastTimestampOf(suspect.fragment));
-    }
-    yield group;
-  }
+function isOptional({ suspects }: SuspectGroup): boolean {
+  return suspects.every((suspect) => suspect.isOptional);
 }
 
 /** Returns the fragments that share some of their time with another one, given fragments in order of time. */
