@@ -158,14 +158,16 @@ it("uses memory again that readers held on to, once they have ended", async () =
 });
 
 it("forgets what became of reports of hosts that fell silent", async () => {
+  // Node warns that `queryObjects` is experimental.
+  vi.spyOn(process, "emitWarning").mockReturnValue();
+  // The spies of other test files may keep some.
+  const before = queryObjects(Generation, { format: "count" });
   const store = await openStore(await temporaryDirectory(), { options: { generationBytes: 5_000 } });
   for (let round = 0; round < 10; round++) {
     for (let i = 0; i < 10; i++) await store.write([wide(`h${round}`, t0 + (10 * round + i) * 1_000, i)]);
     await store.pack(packAll);
   }
-  // Node warns that `queryObjects` is experimental.
-  vi.spyOn(process, "emitWarning").mockReturnValue();
-  expect(queryObjects(Generation, { format: "count" })).toBeLessThan(4);
+  expect(queryObjects(Generation, { format: "count" }) - before).toBeLessThan(4);
 });
 
 it("keeps last values and data right when memory is used again", async () => {
