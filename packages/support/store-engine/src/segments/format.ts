@@ -1,6 +1,7 @@
 /** The constants and records of segment files. docs/formats/segments.md describes the layout. */
-import { crc32, zstdCompressSync, zstdDecompressSync } from "node:zlib";
+import { constants, crc32, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { blockMs, StoreError } from "@mon/store";
+import { viewOf } from "../database/key.ts";
 
 export const segmentVersion = 1;
 /** A file block of extents is closed when it has at least this many bytes. */
@@ -136,9 +137,22 @@ export function compressIndex(bytes: Uint8Array): Uint8Array {
   return zstdCompressSync(bytes);
 }
 
-/** @param span - with its checksum */
+/**
+ * Decompresses into one buffer. By default Node joins small ones, which stay until the next collection, and the directory of
+ * 250,000 hosts then takes 57 MiB instead of 23.
+ *
+ * @param span - with its checksum
+ */
 export function decompressIndex(span: Uint8Array): Buffer {
-  return zstdDecompressSync(span.subarray(0, -checksumBytes), { maxOutputLength: indexBytesMax });
+  const chunkSize = Math.min(largeContentSizeOf(span) ?? constants.Z_DEFAULT_CHUNK, indexBytesMax);
+  return zstdDecompressSync(span.subarray(0, -checksumBytes), { chunkSize, maxOutputLength: indexBytesMax });
+}
+
+/** Reads `Frame_Content_Size` of RFC 8878, if the frame has it in four bytes, as it does from 65,792 bytes on. */
+function largeContentSizeOf(frame: Uint8Array): number | undefined {
+  const descriptor = frame[4]!;
+  const hasWindow = (descriptor & 0x20) === 0;
+  return descriptor >>> 6 === 2 ? viewOf(frame).getUint32(5 + Number(hasWindow), true) : undefined;
 }
 
 export function segmentDamage(name: string, reason: string, cause?: unknown): StoreError {
