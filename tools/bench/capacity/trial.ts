@@ -4,7 +4,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { freePorts } from "../../harness/free-port.ts";
 import { TempDirectory } from "../../harness/temp-directory.ts";
 import { Client } from "../busy/client.ts";
-import { memoryBytes } from "../cpu-time.ts";
 import { type InstalledBrokers, startBrokers } from "../install/brokers.ts";
 import { intervalMs } from "../kubernetes/values.ts";
 import { pathOf } from "../queries/fleet/questions.ts";
@@ -85,7 +84,7 @@ export async function runTrial(trial: Trial): Promise<TrialResult> {
         assertRules(client, trial.groups, signal),
       ]),
     ]);
-    const peakMiB = Math.max(...brokers.map(({ program }) => memoryBytes(program.pid, "VmHWM"))) / 2 ** 20;
+    const peakMiB = Math.max(...brokers.map(({ program }) => program.peakBytes())) / 2 ** 20;
     return { series, problem: undefined, peakMiB };
   } catch (error) {
     return { series, problem: ((signal.reason ?? error) as Error).message, peakMiB: undefined };

@@ -54,6 +54,11 @@ export class Program implements AsyncDisposable {
     return this.#child.pid!;
   }
 
+  /** Returns the peak of the resident memory. @throws if the program has ended */
+  peakBytes(): number {
+    return this.measure()().residentBytesMax;
+  }
+
   /** Waits until a broker has opened its ports. @returns their URLs */
   listening(): Promise<{ grpc: string; http: string }> {
     const { promise, resolve, reject } = Promise.withResolvers<{ grpc: string; http: string }>();
@@ -79,10 +84,10 @@ export class Program implements AsyncDisposable {
    */
   measure(): () => Usage {
     const { pid } = this;
+    this.#assertRuns();
     const [startMs, startSeconds] = [performance.now(), cpuSeconds(pid)];
     return () => {
-      if ((this.#child.exitCode ?? this.#child.signalCode) !== null)
-        throw new Error(`the program ended: ${this.#errors}`);
+      this.#assertRuns();
       const status = readFileSync(`/proc/${pid}/status`, "latin1");
       const bytesOf = (field: string): number =>
         1_024 * Number(new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1]);
@@ -93,6 +98,11 @@ export class Program implements AsyncDisposable {
         cores: (1_000 * (cpuSeconds(pid) - startSeconds)) / (performance.now() - startMs),
       };
     };
+  }
+
+  #assertRuns(): void {
+    const status = this.#child.exitCode ?? this.#child.signalCode;
+    if (status !== null) throw new Error(`the program ended with ${status}: ${this.#errors}`);
   }
 
   /** Sends SIGKILL, unless the process has ended. */

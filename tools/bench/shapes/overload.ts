@@ -3,7 +3,6 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 import { freePorts } from "../../harness/free-port.ts";
 import { TempDirectory } from "../../harness/temp-directory.ts";
-import { memoryBytes } from "../cpu-time.ts";
 import { whole } from "../figures.ts";
 import { startBrokers } from "../install/brokers.ts";
 import { installedPackage } from "../installed.ts";
@@ -91,7 +90,7 @@ async function overload(name: CaseName, installed: string, cgroups: readonly str
   const sentMs = performance.now();
   const problems = await audit(shape, { url: brokers[0]!.http, destination }, time);
   const auditSeconds = (performance.now() - sentMs) / 1_000;
-  const peakMiB = Math.max(...brokers.map(({ program }) => memoryBytes(program.pid, "VmHWM"))) / 2 ** 20;
+  const peakMiB = Math.max(...brokers.map(({ program }) => program.peakBytes())) / 2 ** 20;
   for (const { program } of brokers) process.kill(program.pid, "SIGKILL");
   for (const { program } of brokers) await program[Symbol.asyncDispose]();
   const killedMs = performance.now();
