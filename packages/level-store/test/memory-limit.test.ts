@@ -1,5 +1,5 @@
 import { type Fragment, fragmentFromSamples, type WriteFate } from "@mon/store";
-import { HostState, ruleHostId } from "@mon/store/internal";
+import { Catalogue, HostState, ruleHostId } from "@mon/store/internal";
 import { Merger, StoredHosts } from "@mon/store-engine/internal";
 import { expect, it, vi } from "vitest";
 import type { LevelStore, LevelStoreOptions } from "../src/index.ts";
@@ -195,5 +195,18 @@ it("folds the overlapping chunks of a large host's hand-overs when it converts t
     [t0]: 1_000,
     [`${t0},${t0 + 1}`]: 4_000,
     [t0 + 1]: 1_000,
+  });
+});
+
+it("refuses new hosts when there are too many to search, but no known ones", async () => {
+  const { store } = await open();
+  await writeDevices(store, [0], t0);
+  using hosts = vi.spyOn(Catalogue.prototype, "hosts", "get").mockReturnValue(167_000);
+  expect(storedIn(await writeDevices(store, [0, 1], t0 + 1))).toEqual([0, 1]);
+  hosts.mockReturnValue(168_000);
+  const fates = await writeDevices(store, [0, 1, 2], t0 + 2);
+  expect(storedIn(fates)).toEqual([0, 1]);
+  expect(fates[2]).toMatchObject({
+    memoryReason: expect.stringContaining("168000 hosts, most of them silent"),
   });
 });

@@ -40,8 +40,11 @@ const reserveShare = 9 / 8;
 const forcedShare = 5 / 4;
 /** A hand-over or one large host can use up that reserve. The broker's own small hosts have a larger one, so that its alerts still work. */
 const ownReserve = { share: 2, seriesMax: 1_000 } as const;
-/** The memory of an evicted host, and the limit for those together with the others: a multiple of `hostBytesMax`, with a minimum. */
-const outlines = { bytes: 200, share: 3 / 2, bytesMin: 64 * 2 ** 20 } as const;
+/**
+ * What every host takes, even an evicted one: its outline, and as much again in a segment's directory while any query searches that.
+ * This may add up to `hostBytesMax` once more, or to a minimum.
+ */
+const everyHost = { bytes: 400, bytesMaxMin: 64 * 2 ** 20 } as const;
 
 /**
  * Keeps the hosts that are being written to in memory, and evicts idle ones. For an evicted host the catalogue keeps an
@@ -183,15 +186,12 @@ export class HostCache {
 
   /** Whether {@link refusesHost} or {@link refusesSeriesOf} may be true for any host. */
   get mayRefuse(): boolean {
-    return this.#isExhausted || this.#hasTooManyOutlines;
+    return this.#isExhausted || this.#hasTooManyHosts;
   }
 
-  get #hasTooManyOutlines(): boolean {
+  get #hasTooManyHosts(): boolean {
     const { catalogue, hostBytesMax } = this.#deps;
-    const bytesMax = Math.max(outlines.share * hostBytesMax, outlines.bytesMin);
-    return (
-      catalogue.memoryBytes + outlines.bytes * catalogue.evicted.size > bytesMax && catalogue.evicted.size > 0
-    );
+    return everyHost.bytes * catalogue.hosts > Math.max(hostBytesMax, everyHost.bytesMaxMin);
   }
 
   /** Whether a host is not in memory, and has no room there. Known hosts, and those of the broker itself, may use a reserve. */
