@@ -1,4 +1,10 @@
-import { areLongQueriesPaused, oldGenerationPressure, oldGenerationUse } from "@mon/base/node";
+import {
+  areLongQueriesPaused,
+  nextFullCollection,
+  oldGenerationPressure,
+  oldGenerationUse,
+  pauseLongWork,
+} from "@mon/base/node";
 import { heapUseMax } from "@mon/query-node";
 import { alignedInterval, memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
 import { beginReturningCollection } from "./garbage-collection.ts";
@@ -61,18 +67,37 @@ export class MemoryPressure {
 const queriesShareMax = 0.95;
 let limitBytes: number | undefined;
 
-/** Returns the used share of the heap, or one that ends all queries but rules if the whole process is close to its limit. */
-export function memoryUse(): number {
+/**
+ * Returns the used share of the heap, or one that ends all queries but rules if the whole process is close to its limit.
+ *
+ * @param furtherBytes - are counted as used
+ */
+export function memoryUse(furtherBytes = 0): number {
   limitBytes ??= memoryLimitBytes();
-  const isNearLimit = privateMemoryBytes() > queriesShareMax * limitBytes;
-  return Math.max(oldGenerationPressure(), isNearLimit ? heapUseMax.rules : 0);
+  const isNearLimit = privateMemoryBytes() + furtherBytes > queriesShareMax * limitBytes;
+  return Math.max(oldGenerationPressure(furtherBytes), isNearLimit ? heapUseMax.rules : 0);
 }
+
+/**
+ * Above this fraction of the limit, long reads wait for each collection. It takes seconds on busy cores, and a read produces up to 100 MB
+ * of garbage in each of them. The limit of that wait is well below the time after which other brokers give up on a read.
+ */
+const collectionPause = { share: 3 / 4, msMax: 2_000 } as const;
 
 /** Checks the memory of this process regularly, and starts a collection when it is under pressure. */
 export function returnMemoryUnderPressure(): void {
-  const pressure = new MemoryPressure(memoryLimitBytes());
+  const bytesMax = memoryLimitBytes();
+  const pressure = new MemoryPressure(bytesMax);
   alignedInterval(() => {
     const isHeapFull = areLongQueriesPaused() || oldGenerationUse() > heapUseMax.unpaused;
-    if (pressure.shouldCollect(privateMemoryBytes(), isHeapFull)) beginReturningCollection();
+    const privateBytes = privateMemoryBytes();
+    if (!pressure.shouldCollect(privateBytes, isHeapFull)) return;
+    if (privateBytes > collectionPause.share * bytesMax) void pauseUntilCollected();
+    beginReturningCollection();
   }, checkMs);
+}
+
+async function pauseUntilCollected(): Promise<void> {
+  using _pause = pauseLongWork();
+  await nextFullCollection(collectionPause.msMax);
 }

@@ -1,4 +1,5 @@
 import { getHeapSpaceStatistics } from "node:v8";
+import { nextFullCollection } from "@mon/base/node";
 import { expect, it } from "vitest";
 import { beginReturningCollection } from "../src/garbage-collection.ts";
 import { MemoryPressure } from "../src/memory-pressure.ts";
@@ -56,4 +57,11 @@ it("returns free pages to the system with its collection", async () => {
   // V8 would shrink the young generation by itself after eight idle seconds, so the timeout is shorter.
   await expect.poll(collect, { interval: 250, timeout: 5_000 }).toBeLessThan(4 * MiB);
   expect(kept).toEqual([]);
+});
+
+it("notices the end of its collection", async () => {
+  let hasEnded = false;
+  void nextFullCollection(3_600_000).then(() => (hasEnded = true));
+  beginReturningCollection();
+  await expect.poll(() => hasEnded, { timeout: 5_000 }).toBe(true);
 });

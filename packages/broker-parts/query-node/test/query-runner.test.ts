@@ -149,6 +149,21 @@ it("lets only small queries run while the memory is nearly full", () => {
   expect(meter.peakBytes).toBe(5 * MiB);
 });
 
+it("refuses memory to queries and to reads for other brokers before the process would be full", async () => {
+  const runner = new QueryRunner({
+    limiter: new ConcurrencyLimiter(4, "queries"),
+    draining: new AbortController().signal,
+    limits: { samplesMax: 1e6 },
+    heapUse: (furtherBytes = 0) => (furtherBytes > 10 * MiB ? 0.92 : 0.5),
+  });
+  using query = runner.begin({ api: "test", text: "", timeoutMs: 60_000 });
+  using read = runner.openAccount("broker");
+  for (const account of [query.newMeter(), read]) {
+    account.hold(8 * MiB);
+    expect(() => account.hold(20 * MiB)).toThrow("memory is nearly full");
+  }
+});
+
 it("ends running queries when the heap is nearly full, and rules only when that has not helped", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());

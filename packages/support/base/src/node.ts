@@ -7,7 +7,7 @@
 
 export { connectHttp2, type Http2Connection } from "./node/connect-http2.ts";
 export { type Compression, decompress } from "./node/decompress.ts";
-export { oldGenerationPressure, oldGenerationUse } from "./node/heap-use.ts";
+export { nextFullCollection, oldGenerationPressure, oldGenerationUse } from "./node/heap-use.ts";
 export { isPoolBlocked } from "./node/is-pool-blocked.ts";
 export { latestWithin } from "./node/latest-within.ts";
 export { makeDirectory } from "./node/make-directory.ts";
@@ -16,6 +16,7 @@ export {
   nextBackgroundTurn,
   nextQueryTurn,
   pauseLongQueries,
+  pauseLongWork,
   registerQuery,
 } from "./node/query-turns.ts";
 export { replaceFile } from "./node/replace-file.ts";

@@ -75,6 +75,22 @@ describe("QueryTurns", () => {
     expect(turnsOf()).toEqual([count, count, count]);
   });
 
+  it("pauses reads for other brokers too, if asked to, but no rules", async () => {
+    const { turns, start, loop, ran } = setUp();
+    const rule = newSignal();
+    turns.register(rule, { isRule: true });
+    const count = 2 * shortTurnsMax;
+    const turnsOf = (): number[] => [..."ro"].map((name) => ran.filter((one) => one === name).length);
+    const pause = turns.pause("work");
+    void start("r", count, rule);
+    void start("o", count, newSignal());
+    await loop(4 * count);
+    expect([turnsOf(), turns.isPaused]).toEqual([[count, shortTurnsMax - 1], false]);
+    pause[Symbol.dispose]();
+    await loop(count);
+    expect(turnsOf()).toEqual([count, count]);
+  });
+
   it("runs rules, then short queries, then long ones", async () => {
     const { turns, start, loop, ran } = setUp();
     void start("long", 100, newSignal());

@@ -18,8 +18,8 @@ export interface QueryRunnerDeps {
   readonly limits: QueryLimits;
   /** Without it, all queries run on the main thread. */
   readonly workers?: QueryWorkers | undefined;
-  /** Returns the used share of the heap. By default it is measured. */
-  readonly heapUse?: () => number;
+  /** Returns the used share of the heap, as if some further bytes were in use. By default it is measured. */
+  readonly heapUse?: (furtherBytes?: number) => number;
   /** Called once for each query, when it has ended. */
   readonly onEnd?: (query: RunningQuery) => void;
 }
@@ -66,7 +66,7 @@ export class QueryRunner {
    * it may serve one, and because that broker has already admitted the query.
    */
   openAccount(reader: "client" | "broker"): QueryMeter {
-    return new QueryMeter({ ...this.#memory(), isRule: reader === "broker" });
+    return new QueryMeter({ ...this.#memory(), isRule: reader === "broker" }, this.#deps.heapUse);
   }
 
   #memory(): RunningQueryDeps["memory"] {

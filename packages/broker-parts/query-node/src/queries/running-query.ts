@@ -36,8 +36,8 @@ export interface RunningQueryDeps {
   readonly waitForTrial: (signal: AbortSignal) => Promise<() => void>;
   readonly draining: AbortSignal;
   readonly memory: { readonly total: Int32Array<SharedArrayBuffer>; readonly bytesMax: number };
-  /** Returns the used share of the heap. */
-  readonly heapUse: () => number;
+  /** Returns the used share of the heap, as if some further bytes were in use. */
+  readonly heapUse: (furtherBytes?: number) => number;
   readonly onEnd: (query: RunningQuery) => void;
 }
 
@@ -164,7 +164,10 @@ export class RunningQuery implements Disposable {
   /** Starts to count an evaluation, and releases the memory of the one before. */
   newMeter(): QueryMeter {
     this.meter?.close();
-    this.meter = new QueryMeter({ ...this.#deps.memory, isRule: this.call.isRule ?? false });
+    this.meter = new QueryMeter(
+      { ...this.#deps.memory, isRule: this.call.isRule ?? false },
+      this.#deps.heapUse,
+    );
     return this.meter;
   }
 

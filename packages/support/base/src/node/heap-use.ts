@@ -41,18 +41,34 @@ let collectedUse: number | undefined;
 export function oldGenerationPressure(furtherBytes = 0): number {
   if (collectedUse === undefined) {
     collectedUse = oldGenerationUse();
-    observeCollections();
+    observeFullCollections(() => {
+      collectedUse = oldGenerationUse();
+    });
   }
   return discountedUse(oldGenerationUse(), collectedUse) + furtherBytes / oldGenerationBytesMax();
 }
 
-function observeCollections(): void {
-  new PerformanceObserver((list) => {
+/** Resolves when a full collection of this thread has ended, or after a time. */
+export function nextFullCollection(timeoutMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      observer.disconnect();
+      resolve();
+    };
+    const observer = observeFullCollections(end);
+    const timer = setTimeout(end, timeoutMs);
+  });
+}
+
+function observeFullCollections(onEnd: () => void): PerformanceObserver {
+  const observer = new PerformanceObserver((list) => {
     // Node's types lack the detail of these entries.
     const entries = list.getEntries() as readonly { readonly detail?: NodeGCPerformanceDetail }[];
-    if (entries.some(({ detail }) => detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR))
-      collectedUse = oldGenerationUse();
-  }).observe({ type: "gc" });
+    if (entries.some(({ detail }) => detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR)) onEnd();
+  });
+  observer.observe({ type: "gc" });
+  return observer;
 }
 
 function oldGenerationBytesMax(): number {

@@ -51,6 +51,9 @@ interface Waiter {
   readonly resume: () => void;
 }
 
+/** What a pause holds back once it is long: registered queries, or also other work that takes turns, such as reads for other brokers. */
+export type PauseScope = "queries" | "work";
+
 /** Long queries have the ranks above these. */
 const ranks = { rule: 0, short: 1 } as const;
 
@@ -62,7 +65,7 @@ export class QueryTurns {
   readonly #waiting: Waiter[] = [];
   /** The long queries that wait for the end of all pauses. */
   readonly #paused: Waiter[] = [];
-  #pauses = 0;
+  readonly #pauses: Record<PauseScope, number> = { queries: 0, work: 0 };
   #isScheduled = false;
   #given = 0;
   #lastRank: number = ranks.short;
@@ -81,23 +84,25 @@ export class QueryTurns {
   next(signal: AbortSignal | undefined, cost: number): Promise<void> {
     if (signal === undefined) return this.#wait(this.#lastRank);
     const rank = this.#charge(signal, cost);
-    if (this.isPaused && rank > ranks.short && this.#queries.get(signal)!.isRegistered && !signal.aborted)
+    const isHeld = this.#pauses.work > 0 || (this.isPaused && this.#queries.get(signal)!.isRegistered);
+    if (isHeld && rank > ranks.short && !signal.aborted)
       return new Promise((resume) => void this.#paused.push({ rank, resume }));
     return this.#wait(rank);
   }
 
+  /** Whether there is a pause with the scope `queries`. */
   get isPaused(): boolean {
-    return this.#pauses > 0;
+    return this.#pauses.queries > 0;
   }
 
-  pause(): Disposable {
-    this.#pauses++;
-    return { [Symbol.dispose]: () => this.#endPause() };
+  pause(scope: PauseScope = "queries"): Disposable {
+    this.#pauses[scope]++;
+    return { [Symbol.dispose]: () => this.#endPause(scope) };
   }
 
   /** Each paused query gets a turn even if other pauses continue, because it may have been aborted. */
-  #endPause(): void {
-    this.#pauses--;
+  #endPause(scope: PauseScope): void {
+    this.#pauses[scope]--;
     this.#waiting.push(...this.#paused.splice(0));
     if (!this.#isScheduled) this.#schedule();
   }
@@ -172,6 +177,11 @@ export function nextBackgroundTurn(): Promise<void> {
 /** Gives the registered long queries of this thread no turns, except for rules, until the result is disposed. Dispose it once. */
 export function pauseLongQueries(): Disposable {
   return turns.pause();
+}
+
+/** Like {@link pauseLongQueries}, but also for reads for other brokers and for flushes, so it has to be brief. */
+export function pauseLongWork(): Disposable {
+  return turns.pause("work");
 }
 
 export function areLongQueriesPaused(): boolean {
