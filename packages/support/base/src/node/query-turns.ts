@@ -39,7 +39,7 @@ const oldestEvery = 16;
 
 interface Query extends QueryTurnOptions {
   turns: number;
-  /** False for other work that takes turns, such as a flush. */
+  /** False for other work that takes turns, such as a read for another broker. */
   readonly isRegistered?: boolean;
   /** Its rank while it is long. Each quantum puts it behind all others. */
   longRank?: number;
@@ -179,7 +179,7 @@ export function pauseLongQueries(): Disposable {
   return turns.pause();
 }
 
-/** Like {@link pauseLongQueries}, but also for reads for other brokers and for flushes, so it has to be brief. */
+/** Like {@link pauseLongQueries}, but also for reads for other brokers, which give up on a silent one, so it has to be brief. */
 export function pauseLongWork(): Disposable {
   return turns.pause("work");
 }
