@@ -79,8 +79,8 @@ export function memoryUse(furtherBytes = 0): number {
 }
 
 /**
- * Above this fraction of the limit, long reads wait for each collection. It takes seconds on busy cores, and a read produces up to 100 MB
- * of garbage in each of them. The limit of that wait is well below the time after which other brokers give up on a read.
+ * Above this fraction of the limit, long reads wait for each collection. A collection takes seconds on busy cores, and a read produces up
+ * to 100 MB of garbage a second. The wait is limited, because other brokers give up on a read after five seconds.
  */
 const collectionPause = { share: 3 / 4, msMax: 2_000 } as const;
 

@@ -30,6 +30,7 @@ export interface LevelStoreOptions {
   /**
    * The approximate memory limit for the state of hosts. Default 1 GiB. A host takes about 1 KiB, and each series of its own 300 to 700 bytes.
    * At the limit, hosts are evicted unless they report regularly. When those fill it, samples of new series are refused.
+   * The store also admits only one host, evicted or not, for each 400 bytes of this limit, but at least 167,000.
    */
   readonly hostBytesMax?: number;
   /**

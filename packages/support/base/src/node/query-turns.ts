@@ -179,7 +179,7 @@ export function pauseLongQueries(): Disposable {
   return turns.pause();
 }
 
-/** Like {@link pauseLongQueries}, but also for reads for other brokers, which give up on a silent one, so it has to be brief. */
+/** Like {@link pauseLongQueries}, but also pauses reads for other brokers. Keep it brief, or those reads time out. */
 export function pauseLongWork(): Disposable {
   return turns.pause("work");
 }

@@ -41,8 +41,8 @@ const forcedShare = 5 / 4;
 /** A hand-over or one large host can use up that reserve. The broker's own small hosts have a larger one, so that its alerts still work. */
 const ownReserve = { share: 2, seriesMax: 1_000 } as const;
 /**
- * What every host takes, even an evicted one: its outline, and as much again in a segment's directory while any query searches that.
- * This may add up to `hostBytesMax` once more, or to a minimum.
+ * Every host takes memory, even an evicted one: 200 bytes for its outline, and 200 while a query decodes a segment's directory.
+ * The total has a separate limit, which equals `hostBytesMax` but is at least `bytesMaxMin`.
  */
 const everyHost = { bytes: 400, bytesMaxMin: 64 * 2 ** 20 } as const;
 
