@@ -192,6 +192,33 @@ it("ends running queries when the heap is nearly full, and rules only when that 
   expect(vi.getTimerCount()).toBe(0);
 });
 
+it("measures the heap once for all queries, and spares one that has just begun", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const heapUse = vi.fn(() => 0.5);
+  const runner = new QueryRunner({
+    limiter: new ConcurrencyLimiter(4, "queries"),
+    draining: new AbortController().signal,
+    limits: { samplesMax: 1e6 },
+    heapUse,
+  });
+  const begin = () => {
+    const query = runner.begin({ api: "query", text: "", timeoutMs: 60_000, needsNoSlot: true });
+    query.run(({ signal }) => once(signal, "abort")).catch(() => {});
+    return query.signal;
+  };
+  const early = Array.from({ length: 50 }, begin);
+  await vi.advanceTimersByTimeAsync(119);
+  expect(heapUse).toHaveBeenCalledTimes(5);
+
+  heapUse.mockReturnValue(0.91);
+  const late = begin();
+  await vi.advanceTimersByTimeAsync(2);
+  expect([early.every(({ aborted }) => aborted), late.aborted]).toEqual([true, false]);
+  await vi.advanceTimersByTimeAsync(20);
+  expect(late.aborted).toBe(true);
+});
+
 it("pauses long queries while the heap may be full of their garbage, and ends them if no room is made", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());

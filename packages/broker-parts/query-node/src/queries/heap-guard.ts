@@ -30,31 +30,58 @@ export function heapFull(): ApiError {
   );
 }
 
-/**
- * Pauses long queries while the heap is nearly full, and calls `onFull` regularly if that does not help. Returns the function that ends the
- * checks.
- */
-export function watchHeap(
-  heapUse: () => number,
-  { isRule, signal }: { readonly isRule: boolean; readonly signal: AbortSignal },
-  onFull: () => void,
-): () => void {
-  let pause: Disposable | undefined;
-  let pausedMs = 0;
-  const resume = (): void => {
-    pause?.[Symbol.dispose]();
-    pause = undefined;
-    pausedMs = 0;
-  };
-  const timer = setInterval(() => {
-    const use = heapUse();
-    if (use > (isRule ? heapUseMax.rules : heapUseMax.paused) || pausedMs >= pauseMsMax) onFull();
-    if (isRule || signal.aborted || use <= heapUseMax.resumed) resume();
-    else if (pause !== undefined) pausedMs += checkMs;
-    else if (use > heapUseMax.unpaused) pause = pauseLongQueries();
-  }, checkMs);
-  return () => {
-    clearInterval(timer);
-    resume();
-  };
+export interface WatchedQuery {
+  readonly isRule: boolean;
+  readonly signal: AbortSignal;
+  /** A query that waits for a slot holds no memory. */
+  readonly isWaiting: () => boolean;
+  /** Called regularly while the query has to end. */
+  readonly onFull: () => void;
+}
+
+/** Pauses long queries while the heap is nearly full, and ends them if that does not help. */
+export class HeapGuard {
+  readonly #heapUse: () => number;
+  readonly #checks = new Set<(use: number) => void>();
+  /** All queries share it, because measuring reads a file, and hundreds of parts and rules may be waiting for other brokers. */
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(heapUse: () => number) {
+    this.#heapUse = heapUse;
+  }
+
+  /** @returns the function that ends the checks */
+  watch({ isRule, signal, isWaiting, onFull }: WatchedQuery): () => void {
+    let pause: Disposable | undefined;
+    let pausedMs = 0;
+    // A timer that is already running would check the query too early.
+    let isNew = this.#timer !== undefined;
+    const resume = (): void => {
+      pause?.[Symbol.dispose]();
+      pause = undefined;
+      pausedMs = 0;
+    };
+    const check = (heapUse: number): void => {
+      const use = isNew || isWaiting() ? 0 : heapUse;
+      isNew = false;
+      if (use > (isRule ? heapUseMax.rules : heapUseMax.paused) || pausedMs >= pauseMsMax) onFull();
+      if (isRule || signal.aborted || use <= heapUseMax.resumed) resume();
+      else if (pause !== undefined) pausedMs += checkMs;
+      else if (use > heapUseMax.unpaused) pause = pauseLongQueries();
+    };
+    this.#checks.add(check);
+    this.#timer ??= setInterval(() => this.#checkAll(), checkMs);
+    return () => {
+      this.#checks.delete(check);
+      resume();
+      if (this.#checks.size > 0) return;
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    };
+  }
+
+  #checkAll(): void {
+    const use = this.#heapUse();
+    for (const check of this.#checks) check(use);
+  }
 }

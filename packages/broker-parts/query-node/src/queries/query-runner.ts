@@ -1,6 +1,7 @@
 import { oldGenerationPressure } from "@mon/base/node";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import type { PartBrokers } from "../parts/part-call.ts";
+import { HeapGuard } from "./heap-guard.ts";
 import { QueryMeter, unitBytes } from "./query-meter.ts";
 import { type QueryCall, RunningQuery, type RunningQueryDeps } from "./running-query.ts";
 import type { QueryWorkers, TaskDispatcher } from "./task-dispatcher.ts";
@@ -34,6 +35,8 @@ export class QueryRunner {
   readonly #trials = new ConcurrencyLimiter(trialsMax, "queries");
   readonly #trialsOfLong = new ConcurrencyLimiter(1, "queries");
   readonly #total = new Int32Array(new SharedArrayBuffer(4));
+  readonly #heapUse: RunningQueryDeps["heapUse"];
+  readonly #heapGuard: HeapGuard;
   /** It is created by the first evaluation; see `evaluate-task.ts`. */
   dispatcher: TaskDispatcher | undefined;
   /** The brokers among which queries are divided. A standalone broker has none. */
@@ -41,6 +44,8 @@ export class QueryRunner {
 
   constructor(deps: QueryRunnerDeps) {
     this.#deps = deps;
+    this.#heapUse = deps.heapUse ?? oldGenerationPressure;
+    this.#heapGuard = new HeapGuard(this.#heapUse);
   }
 
   /** The memory that queries hold now. */
@@ -66,7 +71,7 @@ export class QueryRunner {
    * it may serve one, and because that broker has already admitted the query.
    */
   openAccount(reader: "client" | "broker"): QueryMeter {
-    return new QueryMeter({ ...this.#memory(), isRule: reader === "broker" }, this.#deps.heapUse);
+    return new QueryMeter({ ...this.#memory(), isRule: reader === "broker" }, this.#heapUse);
   }
 
   #memory(): RunningQueryDeps["memory"] {
@@ -80,7 +85,8 @@ export class QueryRunner {
       waitForTrial: (signal) => this.#waitForTrial(call.text, signal),
       draining,
       memory: this.#memory(),
-      heapUse: this.#deps.heapUse ?? oldGenerationPressure,
+      heapUse: this.#heapUse,
+      heapGuard: this.#heapGuard,
       onEnd: (ended) => {
         if (this.running.delete(ended)) this.#deps.onEnd?.(ended);
       },

@@ -4,7 +4,7 @@ import { registerQuery } from "@mon/base/node";
 import { type Caller, type ConcurrencyLimiter, stopping } from "@mon/rpc";
 import { ApiError } from "../api-error.ts";
 import { childOf, ended, follow, timedOut } from "./abort.ts";
-import { heapFull, watchHeap } from "./heap-guard.ts";
+import { type HeapGuard, heapFull } from "./heap-guard.ts";
 import { QueryMeter } from "./query-meter.ts";
 
 /** Describes a query that has arrived. */
@@ -38,6 +38,7 @@ export interface RunningQueryDeps {
   readonly memory: { readonly total: Int32Array<SharedArrayBuffer>; readonly bytesMax: number };
   /** Returns the used share of the heap, as if some further bytes were in use. */
   readonly heapUse: (furtherBytes?: number) => number;
+  readonly heapGuard: HeapGuard;
   readonly onEnd: (query: RunningQuery) => void;
 }
 
@@ -182,11 +183,12 @@ export class RunningQuery implements Disposable {
   #setDeadline(): () => void {
     const timer = setTimeout(() => this.#abort.abort(timedOut), this.call.timeoutMs);
     const unfollow = this.call.ignoresDraining ? undefined : follow(this.#deps.draining, this.#abort);
-    const unwatch = watchHeap(
-      () => (this.state === "waiting" ? 0 : this.#deps.heapUse()),
-      { isRule: this.call.isRule ?? false, signal: this.signal },
-      () => this.#abort.abort(heapFull()),
-    );
+    const unwatch = this.#deps.heapGuard.watch({
+      isRule: this.call.isRule ?? false,
+      signal: this.signal,
+      isWaiting: () => this.state === "waiting",
+      onFull: () => this.#abort.abort(heapFull()),
+    });
     return () => {
       clearTimeout(timer);
       unwatch();
