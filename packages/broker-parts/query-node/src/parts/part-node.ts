@@ -145,13 +145,13 @@ export class PartNode implements PartBrokers {
   }
 
   /** A part needs no slot, because it would otherwise wait for queries that are themselves waiting for their parts. */
-  #begin({ part: { query, expression }, share, isRule, timeoutMs, signal }: PartCall): RunningQuery {
+  #begin({ part: { query, at, expression }, share, isRule, timeoutMs, signal }: PartCall): RunningQuery {
     // The dispatcher remembers by this text whether a task was long, and the kinds of shares differ in that.
     const text = `${share.copy?.differing ? "merged" : "own"} share of ${query.slice(expression.start, expression.end)}`;
     return this.#deps.runner.begin({
       api: "part",
       text,
-      isPart: true,
+      partOf: `${JSON.stringify(at)} ${query}`,
       needsNoSlot: true,
       isRule,
       timeoutMs,

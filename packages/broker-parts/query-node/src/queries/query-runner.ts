@@ -91,7 +91,7 @@ export class QueryRunner {
         if (this.running.delete(ended)) this.#deps.onEnd?.(ended);
       },
     });
-    if (!call.isPart) this.running.add(query);
+    if (call.partOf === undefined) this.running.add(query);
     return query;
   }
 

@@ -20,8 +20,8 @@ export interface QueryCall {
   readonly runsOnce?: boolean;
   /** Lets the query finish while the broker drains. */
   readonly ignoresDraining?: boolean;
-  /** Marks a part of a divided query. Only the whole query is listed and logged. */
-  readonly isPart?: boolean;
+  /** Set for a part of a divided query, and equal for all parts of that query. Only the whole query is listed and logged. */
+  readonly partOf?: string;
   /** Rules wait for no other query. */
   readonly isRule?: boolean;
   /** Aborted when the caller has gone. */

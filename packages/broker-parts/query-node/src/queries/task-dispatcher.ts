@@ -2,7 +2,7 @@ import type { Worker } from "node:worker_threads";
 import type { Divide } from "@mon/promql/internal";
 import { LRUCache } from "lru-cache";
 import type { StoredSeries } from "../series/host-series-source.ts";
-import type { Attempt } from "./running-query.ts";
+import type { Attempt, QueryCall } from "./running-query.ts";
 import { TaskRun } from "./task-run.ts";
 import { type Evaluated, readsOnlyLastValues, type Task, type TaskControl, type TaskName } from "./tasks.ts";
 import { WorkerPool, type WorkerPoolDeps } from "./worker-pool.ts";
@@ -40,7 +40,7 @@ export class TaskDispatcher {
   });
   /** The number of workers that the running queries could use. */
   #demand = 0;
-  readonly #onMainThread = { queries: 0, parts: 0 };
+  readonly #onMainThread = new Map<object, QueryCall>();
 
   constructor(workers: QueryWorkers | undefined) {
     this.pools = workers && {
@@ -61,7 +61,8 @@ export class TaskDispatcher {
     samplesMax: number,
     divideFor?: (control: TaskControl) => Divide,
   ): Promise<Evaluated<Name>> {
-    const { isRule = false, isPart = false, text } = attempt.query.call;
+    const { call } = attempt.query;
+    const { isRule = false, text } = call;
     const pool = readsOnlyLastValues(task) ? undefined : this.pools?.[isRule ? "rules" : "queries"];
     const needWorkers = this.#demandOf(pool, isRule);
     const run = new TaskRun({
@@ -76,21 +77,26 @@ export class TaskDispatcher {
         attempt.onLong();
         this.#longQueries.set(text, true);
       },
-      countOnMainThread: (change) => {
-        this.#onMainThread[isPart ? "parts" : "queries"] += change;
-      },
+      onMainThread: this.#onMainThread,
     });
     void needWorkers(1 / shortTasksPerWorker);
     try {
       if (this.wasLong(text)) await run.expectLong();
-      // A query that waits for its parts leaves the main thread free for them.
-      const others = this.#onMainThread.parts + (isPart ? 0 : this.#onMainThread.queries);
-      const result = await run.run(this.wasLong(text) || (!isRule && others > 0));
+      const result = await run.run(this.wasLong(text) || (!isRule && this.#isMainThreadTaken(call)));
       if (!run.isLong) this.#longQueries.delete(text);
       return result;
     } finally {
       void needWorkers(0);
     }
+  }
+
+  /**
+   * A query that waits for its parts leaves the main thread free for them. Its parts also share that thread, as its terms do on a
+   * standalone broker, because a short part costs twice as much in a worker.
+   */
+  #isMainThreadTaken({ partOf }: QueryCall): boolean {
+    if (partOf === undefined) return this.#onMainThread.size > 0;
+    return this.#onMainThread.values().some((other) => other.partOf !== undefined && other.partOf !== partOf);
   }
 
   /** Returns the function by which a task says how many workers it could use. The demands of queries add up, and rules share a worker. */

@@ -4,7 +4,7 @@ import type { Divide } from "@mon/promql/internal";
 import type { StoredSeries } from "../series/host-series-source.ts";
 import { childOf, ended, moved } from "./abort.ts";
 import type { QueryThread, ThreadControl } from "./query-thread.ts";
-import type { Attempt } from "./running-query.ts";
+import type { Attempt, QueryCall } from "./running-query.ts";
 import type { WorkerInput } from "./task.ts";
 import type { Evaluated, Task, TaskName } from "./tasks.ts";
 import { runTask, type TaskControl, workersFor } from "./tasks.ts";
@@ -22,8 +22,8 @@ export interface TaskRunDeps<Name extends TaskName> {
   readonly onLong: () => void;
   /** Reports how many workers the task could use. It resolves when they are ready or have failed. */
   readonly needWorkers: (count: number) => Promise<void>;
-  /** Called with 1 when the task begins to use the main thread, and with −1 when it stops. */
-  readonly countOnMainThread: (change: 1 | -1) => void;
+  /** The runs that use the main thread, with their queries. A run adds and removes itself. */
+  readonly onMainThread: Map<object, QueryCall>;
 }
 
 /** Where a task is evaluated next, or its result. */
@@ -113,13 +113,13 @@ export class TaskRun<Name extends TaskName> {
   }
 
   async #runHere(control: TaskControl, abort: AbortController): Promise<Evaluated<Name>> {
-    const { task, stored, countOnMainThread } = this.#deps;
+    const { attempt, task, stored, onMainThread } = this.#deps;
     this.#onMainThread = abort;
-    countOnMainThread(1);
+    onMainThread.set(this, attempt.query.call);
     try {
       return { ...(await runTask(task, stored.source, control)), missing: stored.missing() };
     } finally {
-      countOnMainThread(-1);
+      onMainThread.delete(this);
       this.#onMainThread = undefined;
     }
   }
