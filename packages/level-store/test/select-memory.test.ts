@@ -56,7 +56,7 @@ it("charges the last values of a large host as it gathers them, and before it re
 
   const reopened = await openStore(directory, { now: () => t0 });
   expect((await reopened.stats()).hostsInMemory).toBe(0);
-  expect(reopened.isLatestCostly).toBe(true);
+  expect(reopened.isLatestCostly(t0)).toBe(true);
   const read = vi.spyOn(StoredHosts.prototype, "read");
   const memory = {
     hold(bytes: number) {

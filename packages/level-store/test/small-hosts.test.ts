@@ -189,12 +189,24 @@ it("prefers the indexes to the last values while many recent hosts are evicted",
   let nowMs = t0;
   const store = await openStore(await temporaryDirectory(), { now: () => nowMs, options: { hostIdleMs: 1 } });
   await store.write(devices(300));
-  expect(store.isLatestCostly).toBe(false);
+  expect(store.isLatestCostly(t0)).toBe(false);
   nowMs += 1_000;
   await store.pack(allTime.endMs);
-  expect(store.isLatestCostly).toBe(true);
+  expect(store.isLatestCostly(t0)).toBe(true);
   nowMs += hourMs;
-  expect(store.isLatestCostly).toBe(false);
+  expect([store.isLatestCostly(t0), store.isLatestCostly(nowMs)]).toEqual([true, false]);
+});
+
+it("prefers the indexes while a few evicted hosts have many series together, unless only others are read", async () => {
+  let nowMs = t0;
+  const store = await openStore(await temporaryDirectory(), { now: () => nowMs, options: { hostIdleMs: 1 } });
+  const samples = Array.from({ length: 2_000 }, (_, number) => ({ name: `metric_${number}`, value: 1 }));
+  await store.write(
+    Array.from({ length: 10 }, (_, host) => fragmentFromSamples(`node-${host}`, t0, samples)),
+  );
+  nowMs += 1_000;
+  await store.pack(allTime.endMs);
+  expect([store.isLatestCostly(t0), store.isLatestCostly(t0, ["node-3"])]).toEqual([true, false]);
 });
 
 it.each([0, 4_096])(

@@ -39,7 +39,7 @@ export abstract class BaseStore implements AsyncDisposable {
   abstract read(request: ReadRequest): AsyncIterable<ColumnSlice>;
   abstract exportPartition(partition: Partition): AsyncIterable<Fragment>;
 
-  get isLatestCostly(): boolean {
+  isLatestCostly(_atMs: number, _hostIds?: readonly string[]): boolean {
     return false;
   }
 

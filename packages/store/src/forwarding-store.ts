@@ -109,8 +109,8 @@ export abstract class ForwardingStore implements Omit<CompleteStore, Own> {
     return this.use((store) => store.askChanges(signal));
   }
 
-  get isLatestCostly(): boolean {
-    return this.current?.isLatestCostly ?? false;
+  isLatestCostly(atMs: number, hostIds?: readonly string[]): boolean {
+    return this.current?.isLatestCostly(atMs, hostIds) ?? false;
   }
 
   get writesColumns(): boolean {

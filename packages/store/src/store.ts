@@ -489,8 +489,8 @@ export interface MetadataAppender {
 
 /** Answers from what a store knows about its hosts and series, without reading samples. */
 export interface Inventory extends SeriesLister, HostLister {
-  /** Whether `Querier.select` finds the last values of some series with less work than `Inventory.latest`. */
-  readonly isLatestCostly: boolean;
+  /** Whether `Querier.select` finds the values of some hosts, or of all, at an instant with less work than `Inventory.latest`. */
+  isLatestCostly(atMs: number, hostIds?: readonly string[]): boolean;
   /**
    * Returns the last values of hosts from an index, in the given order. Hosts without data are omitted.
    *
@@ -691,9 +691,9 @@ export interface CompleteStore
 }
 
 /** The members that a {@link MetricStore} may lack. */
-type OptionalProperty = "changes" | "isLatestCostly" | "writesColumns" | "importsColumns";
+type OptionalProperty = "changes" | "writesColumns" | "importsColumns";
 type OptionalMethod =
-  | ("select" | "usage" | "exportChunks" | "fingerprints" | "verify")
+  | ("select" | "usage" | "exportChunks" | "fingerprints" | "verify" | "isLatestCostly")
   | (keyof QueryShortcuts | keyof Deleter | keyof LossReporter);
 
 type OptionalMembers = Partial<Pick<CompleteStore, OptionalMethod>> & {

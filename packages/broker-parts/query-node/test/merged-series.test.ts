@@ -61,6 +61,15 @@ it("reads samples instead of last values for an instant that is over an hour old
   expect([await readsLatest(3_000_000), await readsLatest(4_000_000)]).toEqual([true, false]);
 });
 
+it("asks the store whether last values are costly at the query's time, and not at the present", async () => {
+  using latest = vi.spyOn(store, "latest");
+  using _ = vi.spyOn(store, "isLatestCostly").mockImplementation((atMs) => atMs === hourMs);
+  expect(await queryInstant(source(), "mon_host_up", hourMs)).toMatchObject({ samples: [{ value: 0 }] });
+  expect(latest).not.toHaveBeenCalled();
+  await queryInstant(source(), "mon_host_up", hourMs + 1);
+  expect(latest).toHaveBeenCalled();
+});
+
 it("gives windows and ranges the samples of both hours", async () => {
   expect(await valuesAt("count_over_time(mon_host_up[10m])", 1)).toEqual([
     ["ends", 1],

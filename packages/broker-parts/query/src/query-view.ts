@@ -45,8 +45,11 @@ export interface QueryView extends Querier, Inventory, QueryShortcuts {
 
 /** The base of a view that has no shortcuts and knows no losses. */
 export abstract class BaseView implements QueryShortcuts {
-  readonly isLatestCostly: boolean = false;
   readonly lossIds: readonly string[] = [];
+
+  isLatestCostly(_atMs: number, _hostIds?: readonly string[]): boolean {
+    return false;
+  }
 
   noteLosses(): void {}
 
@@ -92,9 +95,7 @@ export class StoreSource implements QuerySource {
   constructor(store: Querier & Inventory & QueryShortcuts & StatsReporter, openAccount?: OpenAccount) {
     const reads = meteredReads(store, openAccount);
     this.#view = {
-      get isLatestCostly(): boolean {
-        return store.isLatestCostly;
-      },
+      isLatestCostly: (atMs, hostIds) => store.isLatestCostly(atMs, hostIds),
       askChanges: (signal) => store.askChanges(signal),
       series: (selector) => reads.series(selector),
       select: (selector) => reads.select(selector),

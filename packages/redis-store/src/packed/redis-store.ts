@@ -386,8 +386,8 @@ export class RedisStore extends RedisEngineStore implements CompleteStore {
   }
 
   /** Until the hosts have moved, instant queries select samples, which is partial instead of failing. */
-  override get isLatestCostly(): boolean {
-    return this.#connection?.migration.hasHosts === false || super.isLatestCostly;
+  override isLatestCostly(atMs: number, hostIds?: readonly string[]): boolean {
+    return this.#connection?.migration.hasHosts === false || super.isLatestCostly(atMs, hostIds);
   }
 
   override async latest(...args: Parameters<CompleteStore["latest"]>): Promise<readonly HostLatest[]> {

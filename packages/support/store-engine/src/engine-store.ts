@@ -381,17 +381,18 @@ export abstract class EngineStore extends BaseStore {
   }
 
   /** The last values of evicted hosts have to be read back, which costs as much as finding about twenty hosts in the indexes. */
-  override get isLatestCostly(): boolean {
+  override isLatestCostly(atMs: number, hostIds?: readonly string[]): boolean {
     const { catalogue, peers } = this.#keeper.contents ?? {};
     if (catalogue === undefined) return false;
     // A selection of samples can be partial, where the last values would fail.
     if (peers?.isCutOff) return true;
     const { evicted, hostsInMemory } = catalogue;
     if (evicted.size <= readBackMax.hosts && evicted.series <= readBackMax.series) return false;
-    const recent = evicted.within({ ...allTime, startMs: this.#deps.now() - recentMs });
+    const range = { ...allTime, startMs: atMs - recentMs };
+    const recent = hostIds?.filter((hostId) => evicted.isWithin(hostId, range)) ?? evicted.within(range);
     return (
       recent.length > Math.max(readBackMax.hosts, hostsInMemory / 20) ||
-      recent.some((hostId) => evicted.get(hostId)!.series > readBackMax.series)
+      recent.reduce((sum, hostId) => sum + evicted.get(hostId)!.series, 0) > readBackMax.series
     );
   }
 

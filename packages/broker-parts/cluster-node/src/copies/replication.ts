@@ -386,6 +386,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       ),
       catalogue: this.#catalogue,
       divide: (selector) => this.#divide(selector),
+      isLatestCostly: (atMs, hostIds) => this.#deps.store.isLatestCostly(atMs, hostIds),
       shares: new JoinedPlans((selections, signal) => this.#shares.plan(selections, signal), nextTurn),
       changes: (signal) =>
         this.#changes.refresh({ epoch: view.epoch, ...view.topology.allHolders() }, (id, mark) =>

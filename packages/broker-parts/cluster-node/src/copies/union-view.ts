@@ -30,6 +30,8 @@ export interface UnionViewDeps {
   readonly openAccount?: OpenAccount | undefined;
   readonly shares: Pick<CopyShares, "plan">;
   readonly divide: CopyShares["divide"];
+  /** Asks this broker's store, which stands for all, because the members evict their hosts by the same rules. */
+  readonly isLatestCostly: QueryView["isLatestCostly"];
   /** The changes of all members' stores; undefined when one does not answer. */
   readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
   /** Waits a limited time for a delete that this broker is applying. The other members apply it at the same time. */
@@ -94,6 +96,10 @@ export class UnionView extends BaseView implements QueryView {
     await this.#begin();
     yield* this.#reads.select(selector);
     this.#noteDoubt();
+  }
+
+  override isLatestCostly(atMs: number, hostIds?: readonly string[]): boolean {
+    return this.#deps.isLatestCostly(atMs, hostIds);
   }
 
   async latest(

@@ -28,7 +28,7 @@ function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "rea
     get missing() {
       return distinctReasons([...lost, ...view.missing]);
     },
-    isLatestCostly: view.isLatestCostly,
+    isLatestCostly: (atMs, hostIds) => view.isLatestCostly(atMs, hostIds),
     lossIds: ledger.ofData.map(({ id }) => id),
     noteLosses: (range) => void noted({ range }),
     series: (selector) => view.series(noted(selector)),

@@ -272,7 +272,7 @@ export class HostSeriesSource implements SeriesSource {
       lastOnly &&
       untilMs > this.#now() - lastValuesAgeMsMax &&
       "latest" in this.#view &&
-      !this.#view.isLatestCostly
+      !this.#view.isLatestCostly(untilMs, this.#scope.hostIds)
     );
   }
 

@@ -21,7 +21,7 @@ export function withReachableShards(source: QuerySource, shardOutageMs: () => nu
         ...rest,
         targets: async () => undefined,
         labelValues: async () => undefined,
-        isLatestCostly: true,
+        isLatestCostly: () => true,
         series: (selector) => view.series(partial(selector)),
         select: (selector) => view.select(partial(selector)),
         missing,
