@@ -96,7 +96,9 @@ export class TaskDispatcher {
    */
   #isMainThreadTaken({ partOf }: QueryCall): boolean {
     if (partOf === undefined) return this.#onMainThread.size > 0;
-    return this.#onMainThread.values().some((other) => other.partOf !== undefined && other.partOf !== partOf);
+    return [...this.#onMainThread.values()].some(
+      (other) => other.partOf !== undefined && other.partOf !== partOf,
+    );
   }
 
   /** Returns the function by which a task says how many workers it could use. The demands of queries add up, and rules share a worker. */
