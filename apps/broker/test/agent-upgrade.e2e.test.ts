@@ -5,10 +5,10 @@ import { expect, it, vi } from "vitest";
 import { appCommand } from "../../../tools/harness/app-command.ts";
 import { Program } from "../../../tools/harness/program.ts";
 import { startRecordingServer } from "../../../tools/harness/recording-server.ts";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 
 const ids = ["a", "b", "c"];
 const instances = Array.from({ length: 10 }, (_, i) => `db-${i}`);

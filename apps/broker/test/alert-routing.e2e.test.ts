@@ -2,11 +2,11 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { AlertInbox } from "./support/alert-inbox.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";

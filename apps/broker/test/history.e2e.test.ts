@@ -2,12 +2,12 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { writeBody } from "../../../tools/harness/write-body.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { samplesOf } from "./support/prometheus.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 
 const ids = ["a", "b"];
 const nowMs = Math.floor(Date.now() / 60_000) * 60_000;

@@ -10,12 +10,12 @@ import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { freePorts } from "../../../tools/harness/free-port.ts";
 import { Program } from "../../../tools/harness/program.ts";
 import { programFolder } from "../../../tools/harness/programs.ts";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { writeBody } from "../../../tools/harness/write-body.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { monctl } from "./support/monctl.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 
 async function valuesOf({ httpUrl }: BrokerProcess, query: string, atMs = Date.now()): Promise<number[]> {
   const response = await fetch(

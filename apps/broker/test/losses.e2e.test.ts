@@ -7,10 +7,10 @@ import { describe, expect, it, vi } from "vitest";
 import { appCommand } from "../../../tools/harness/app-command.ts";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";

@@ -1,9 +1,9 @@
 import { expect, it, vi } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
 const ids = ["a", "b", "c"];

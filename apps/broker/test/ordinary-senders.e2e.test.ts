@@ -13,10 +13,10 @@ import { MeterProvider, PeriodicExportingMetricReader } from "@opentelemetry/sdk
 import { expect, it, vi } from "vitest";
 import { freePorts } from "../../../tools/harness/free-port.ts";
 import { Program } from "../../../tools/harness/program.ts";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { type Answer, samplesOf } from "./support/prometheus.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 
 const programs = resolve(import.meta.dirname, "../../../.mon");
 const canRun =

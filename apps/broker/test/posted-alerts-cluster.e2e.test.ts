@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { AlertInbox } from "./support/alert-inbox.ts";
 import { AlertmanagerClient, startAlertSenders } from "./support/alertmanager-client.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 
 const isFull = process.env.MON_TEST === "full";
 const timeout = 600_000;

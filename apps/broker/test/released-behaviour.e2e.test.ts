@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { runScenario } from "./support/release-scenario.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 
 /** A value that differs between the last release and the current build. It is undefined where it is absent. */
 interface Difference {

@@ -10,11 +10,11 @@ import { describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { freePorts } from "../../../tools/harness/free-port.ts";
 import { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { writeBody } from "../../../tools/harness/write-body.ts";
 import { version } from "../src/version.ts";
 import { monctl } from "./support/monctl.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
 const releases = join(import.meta.dirname, "fixtures/released");

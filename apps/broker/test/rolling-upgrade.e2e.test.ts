@@ -3,12 +3,12 @@ import { type BrokerProcess, runBroker } from "../../../tools/harness/broker-pro
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { extractRelease, hasCommit, lastRelease } from "../../../tools/harness/release-sources.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { writeBody } from "../../../tools/harness/write-body.ts";
 import { version } from "../src/version.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const ids = ["a", "b", "c"];

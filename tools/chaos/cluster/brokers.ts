@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Exit } from "../../harness/broker-child.ts";
@@ -7,6 +7,7 @@ import type { BrokerProcess } from "../../harness/broker-process.ts";
 import { FaultyDisks } from "../../harness/faulty-disk.ts";
 import { freePort } from "../../harness/free-port.ts";
 import { Proxies } from "../../harness/proxies.ts";
+import { extractRelease, lastRelease } from "../../harness/release-sources.ts";
 import { until } from "../../harness/until.ts";
 import { Disk } from "../faults/disk.ts";
 import { startChaosBroker } from "./chaos-broker.ts";
@@ -20,6 +21,8 @@ const settleMs = 180_000;
 export interface BrokersOptions {
   /** Arguments for every broker, such as the store's settings. */
   readonly args: readonly string[];
+  /** The brokers that run the last release. */
+  readonly released: readonly string[];
   /** Whether brokers connect to each other through proxies, which can simulate partitions. */
   readonly hasProxies: boolean;
   /** Whether disks are small enough to be filled; needs root. */
@@ -55,6 +58,10 @@ export class Brokers {
     const brokers = new Brokers(await mkdtemp(join(tmpdir(), "mon-chaos-cluster-")), options);
     try {
       await brokers.#proxies?.open();
+      if (options.released.length > 0) {
+        await mkdir(brokers.#releaseFolder);
+        await extractRelease(lastRelease, brokers.#releaseFolder);
+      }
       if (options.hasFaultyDisks) brokers.#faultyDisks = await FaultyDisks.create(brokers.#directory);
       for (const nodeId of nodeIds) await brokers.#choosePorts(nodeId);
       await Promise.all(nodeIds.map((nodeId) => brokers.restart(nodeId)));
@@ -237,6 +244,10 @@ export class Brokers {
     await rm(this.#directory, { recursive: true, force: true });
   }
 
+  get #releaseFolder(): string {
+    return join(this.#directory, "release");
+  }
+
   #logFileOf(nodeId: string): string {
     return join(this.#options.logs, `${nodeId}.log`);
   }
@@ -248,7 +259,7 @@ export class Brokers {
 
   /** Starts a broker. Every broker gets the same bootstrap arguments at every start. */
   async #start(nodeId: string): Promise<BrokerProcess> {
-    const { args, hasSmallDisks } = this.#options;
+    const { args, released, hasSmallDisks } = this.#options;
     const disk = this.#disks.get(nodeId) ?? (await Disk.create(this.#directory, nodeId, hasSmallDisks));
     this.#disks.set(nodeId, disk);
     const { peerPort, grpcPort } = this.#ports.get(nodeId)!;
@@ -262,6 +273,7 @@ export class Brokers {
         ...["--peer-port", `${peerPort}`, "--grpc-port", `${grpcPort}`],
         ...args,
       ],
+      sources: released.includes(nodeId) ? this.#releaseFolder : undefined,
       proxies: this.#proxiesOf(nodeId),
       env: this.#faultyDisks?.envOf(nodeId),
     });

@@ -12,6 +12,8 @@ export interface ChaosBrokerOptions {
   /** The file to which the broker's log is appended. */
   readonly logFile: string;
   readonly args: readonly string[];
+  /** The root of other sources to run, such as those of a release. */
+  readonly sources?: string | undefined;
   readonly env?: Readonly<Record<string, string>> | undefined;
   /** Maps the peer port of each other broker to the proxy port to use instead. */
   readonly proxies: ReadonlyMap<number, number>;
@@ -24,10 +26,11 @@ export const bundleChaosBroker: SetUp = bundled({ broker: [preload] });
 
 /** Starts a broker whose clock can be shifted, and that reaches others through proxies. @throws {Error} when it ends before it serves */
 export function startChaosBroker(options: ChaosBrokerOptions): Promise<BrokerProcess> {
-  const { nodeId, dataDir, logFile, args, proxies } = options;
+  const { nodeId, dataDir, logFile, args, sources, proxies } = options;
   return BrokerProcess.start({
     dataDir,
     args: ["--node-id", nodeId, ...args],
+    sources,
     preload: [preload.href],
     env: {
       ...options.env,

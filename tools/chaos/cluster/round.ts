@@ -89,7 +89,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     ...load
   }: Scenario = scenarios[scenario];
   const { burst = 1, reportsMin = reportsMinDefault } = load;
-  const { members, joiners }: Setting = settings[setting];
+  const { members, joiners, released = [] }: Setting = settings[setting];
   const begunMs = performance.now();
   const seeded = new SeededRandom(seed, scenario);
   const random = (): number => seeded.next();
@@ -109,6 +109,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   await mkdir(logs, { recursive: true });
   const brokers = await Brokers.start(members, {
     args,
+    released,
     logs,
     alarm,
     hasProxies: needsProxies,

@@ -76,6 +76,7 @@ const faults: Readonly<Record<string, string>> = {
 /** Returns the table row for a name such as `level-2, kill-leader`: the scenario, and a suffix if its brokers share a Redis. */
 function rowOf(name: string): string {
   const [setting, scenario] = name.split(", ");
+  if (setting === "level-mixed") return "with one broker of the last release: several scenarios";
   return `${scenario}${setting!.startsWith("redis") ? ", Redis" : ""}`;
 }
 

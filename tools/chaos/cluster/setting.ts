@@ -10,6 +10,8 @@ export interface Setting {
   readonly members: readonly string[];
   /** Two more brokers that may join. */
   readonly joiners: readonly [string, string];
+  /** The brokers that run the last release. By default there are none. */
+  readonly released?: readonly string[];
   /** Values of `--set`, other than the address of Redis. */
   readonly set: readonly string[];
 }
@@ -18,10 +20,12 @@ const three = { members: ["a", "b", "c"], joiners: ["d", "e"] } as const;
 const four = { members: ["a", "b", "c", "d"], joiners: ["e", "f"] } as const;
 
 /**
- * The settings by name. `level-N` has local stores with N copies, and `redis-cluster-1ms` has a shard bucket per millisecond.
+ * The settings by name. `level-N` has local stores with N copies, and `level-mixed` is `level-2` with one broker of the last release.
+ * `redis-cluster-1ms` has a shard bucket per millisecond.
  */
 export const settings = {
   "level-2": { ...three, redis: undefined, set: [] },
+  "level-mixed": { ...three, redis: undefined, released: ["b"], set: [] },
   "level-3": { ...four, redis: undefined, set: ["cluster.copies=3"] },
   "redis-sentinel": { ...three, redis: "sentinel", set: [] },
   "redis-cluster": { ...three, redis: "cluster", set: [] },

@@ -2,10 +2,10 @@ import { execFile, spawnSync } from "node:child_process";
 import { mkdir, readdir, symlink } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { workspaceFolders } from "../../../../tools/build/workspaces.mjs";
+import { workspaceFolders } from "../build/workspaces.mjs";
 
 const run = promisify(execFile);
-const root = resolve(import.meta.dirname, "../../../..");
+const root = resolve(import.meta.dirname, "../..");
 
 /** The commit of 0.5.0. Earlier releases are two or more minor versions away, and cannot share a cluster with this one. */
 export const lastRelease = "a1fba15";
@@ -17,7 +17,7 @@ export function hasCommit(commit: string): boolean {
 
 /**
  * Writes the sources of a commit into a directory, and links the dependencies that are installed now. Those that only the last release
- * needs, such as `@noble/hashes`, are development dependencies of this app.
+ * needs, such as `@noble/hashes`, are development dependencies of the broker.
  */
 export async function extractRelease(commit: string, directory: string): Promise<void> {
   const archive = join(directory, "sources.tar");
