@@ -163,13 +163,13 @@ describe(`whatever a message holds (SEED=${seed})`, () => {
     expect(await broker.health.check({})).toMatchObject({ status: 1 });
   });
 
-  it("the work for it is bounded, as long as its lists and maps may be (P6)", async () => {
+  it.runIf(isFull)("the work for it is bounded, as long as its lists and maps may be (P6)", async () => {
     const tooMuch: string[] = [];
     const before = broker.residentBytesMax;
     for (const { title, method, call } of routes) {
       if ((await call(false, new Uint8Array(0))) === Code.Unimplemented) continue;
       for (const flood of floodsOf(method.input)) {
-        for (const isJson of isFull ? [false, true] : [below(2) === 1]) {
+        for (const isJson of [false, true]) {
           const message = isJson ? flood.json(floodBytes) : flood.binary(floodBytes);
           await reconnect();
           const startedMs = workMs();

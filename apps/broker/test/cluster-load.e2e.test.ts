@@ -64,8 +64,9 @@ it("shows each broker's load, the headroom and the cost of each loss in monctl c
       members: [{}, {}, {}],
     });
   }, waiting);
-  expect(await run()).toMatch(
-    /^BROKER +SAMPLES\/S.*Headroom without.*not known yet.*IF LOST.*BROKER +STATE/s,
-  );
+  // On a busy machine, the query for the headroom may time out.
+  await expect
+    .poll(() => run(), waiting)
+    .toMatch(/^BROKER +SAMPLES\/S.*Headroom without.*not known yet.*IF LOST.*BROKER +STATE/s);
   expect((await run("--no-headers")).trimEnd().split("\n")).toHaveLength(3);
 });

@@ -63,18 +63,21 @@ it("what a dead broker held is copied again from the others, by itself (P3)", as
   await cluster.settled(["a", "b", "c", "d"]);
 });
 
-it("a broker that was replaced while it did not answer joins again without a restart (P3)", async () => {
-  await using cluster = await BrokerCluster.start(["a", "b", "c"], ["--set", "cluster.replaceAfterMs=1s"]);
-  await cluster.settled(["a", "b", "c"]);
-  await push(cluster, "a");
-  cluster.broker("c").signal("SIGSTOP");
-  await cluster.settled(["a", "b"]).finally(() => cluster.broker("c").signal("SIGCONT"));
-  await cluster.settled(["a", "b", "c"]);
-  await vi.waitFor(
-    async () => expect(await readBy(cluster, "c")).toEqual({ values: written, missing: [] }),
-    waiting,
-  );
-});
+it.runIf(process.env.MON_TEST === "full")(
+  "a broker that was replaced while it did not answer joins again without a restart (P3)",
+  async () => {
+    await using cluster = await BrokerCluster.start(["a", "b", "c"], ["--set", "cluster.replaceAfterMs=1s"]);
+    await cluster.settled(["a", "b", "c"]);
+    await push(cluster, "a");
+    cluster.broker("c").signal("SIGSTOP");
+    await cluster.settled(["a", "b"]).finally(() => cluster.broker("c").signal("SIGCONT"));
+    await cluster.settled(["a", "b", "c"]);
+    await vi.waitFor(
+      async () => expect(await readBy(cluster, "c")).toEqual({ values: written, missing: [] }),
+      waiting,
+    );
+  },
+);
 
 it("each of two brokers goes on alone, and gives the other what it has missed (P3)", async () => {
   await using cluster = await BrokerCluster.start(["a", "b"]);

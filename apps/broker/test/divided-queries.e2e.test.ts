@@ -179,7 +179,7 @@ describe.each(["embedded", "redis"])("three brokers with the store %s", (store) 
     await expectEqualResults("b");
   });
 
-  it.runIf(store === "embedded")(
+  it.runIf(store === "embedded" && process.env.MON_TEST === "full")(
     "list, count and read many series as a standalone broker does, also while one is dead",
     async () => {
       const podsOf = (first: number, count: number) =>

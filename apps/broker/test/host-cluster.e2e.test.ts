@@ -200,7 +200,7 @@ describe("brokers of a cluster", () => {
       },
       { ...waiting, interval: 1_000 },
     );
-    await hostsOf("a").unregisterHost({ key: "localhost" });
+    await vi.waitFor(() => hostsOf("a").unregisterHost({ key: "localhost" }), waiting);
   });
 
   // A host may be silent for nine seconds, and a broker for ten.

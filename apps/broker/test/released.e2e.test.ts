@@ -350,8 +350,20 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     await expectChanges(broker, headers);
   });
 
-  it.runIf(hasDeployments)(
-    "a standalone broker keeps its samples and its state, grows into three under writes, and is removed",
+  it.runIf(hasDeployments)("a standalone broker keeps its samples and its state", async () => {
+    await using directory = await TempDirectory.create();
+    await promisify(execFile)("tar", ["-xzf", fixture("standalone.tar.gz"), "-C", directory.path]);
+    const args = [...keepsAll, "--node-id", "s"];
+    await using broker = await BrokerProcess.start({ dataDir: join(directory.path, "s"), args });
+    await expectAll(await samplesOf(broker));
+    await vi.waitFor(() => expectDeploymentState(broker), waiting);
+  });
+
+  // These scenarios depend little on the release that wrote the data.
+  const changesMembers = hasDeployments && (commit === lastRelease || process.env.MON_TEST === "full");
+
+  it.runIf(changesMembers)(
+    "a standalone broker grows into three under writes, and is removed",
     { timeout: 300_000 },
     async () => {
       await using directory = await TempDirectory.create();
@@ -365,7 +377,6 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
           }),
         );
       const alone = await start("s");
-      await expectAll(await samplesOf(alone));
       await vi.waitFor(() => expectDeploymentState(alone), waiting);
       await alone.hosts.registerHost({ hostId: "spare", labels: { rack: "7" } });
 
@@ -415,7 +426,7 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     };
   }
 
-  it.runIf(hasDeployments)(
+  it.runIf(changesMembers)(
     "two members of a cluster of three work without the third, which returns later at another address",
     { timeout: 240_000 },
     async () => {

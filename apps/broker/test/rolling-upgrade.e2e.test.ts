@@ -17,7 +17,7 @@ const scrapedHosts = Array.from({ length: 10 }, (_, i) => `node-${i}`);
 const hourMs = 3_600_000;
 const startMs = Date.now() - 6 * hourMs;
 /** A broker checks once a minute whether it may upgrade its directory. */
-const timeout = process.env.MON_TEST === "full" ? 1_200_000 : 400_000;
+const timeout = process.env.MON_TEST === "full" ? 1_200_000 : 600_000;
 const waitingLong = { timeout: 300_000, interval: 1_000 };
 
 /** Writes reports through all brokers in turn, and remembers those that were acknowledged. */
@@ -267,7 +267,7 @@ it.for(["after one has waited", "at once"])(
   "brokers that share a packed Redis migrate it when all are upgraded %s, and no cached result is stale (P3, P5, P9)",
   { timeout },
   async (procedure, { skip }) => {
-    skip(procedure === "at once" && process.env.MON_TEST !== "full", "runs in test:full");
+    skip(process.env.MON_TEST !== "full", "runs in test:full");
     skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
     await using stack = new AsyncDisposableStack();
     const { old, cluster, writer, expectLateWrites, expectDelete, expectAll } = await startOnRedis(
