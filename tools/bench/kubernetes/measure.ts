@@ -29,6 +29,8 @@ export interface Run extends Cluster {
   readonly rules: readonly Rule[] | undefined;
   /** Whether mon's results must equal the peer's. */
   readonly comparesResults: boolean;
+  /** The number of mon's brokers. Default 1. */
+  readonly brokers?: number;
 }
 
 /** A value of mon, and that of its peer. */

@@ -20,6 +20,11 @@ export function renderKubernetes(run: Run, results: Results, peer: string): stri
 node_exporters, kube-state-metrics, three API servers and the pods expose ${whole(liveSeries)} live series, which are scraped every ${intervalMs / 1_000} s.
 Both servers get the same ${whole(samples)} samples by remote write at the same time: ${run.hours} h of history in blocks, and then ${run.liveMinutes} min of single
 scrapes at full speed. They have their default limits and no cache of results, and mon's starter rules are off.`,
+    ...((run.brokers ?? 1) > 1
+      ? [
+          `mon has ${run.brokers} brokers, of which the first gets all requests. Its figures are the sums for all of them.`,
+        ]
+      : []),
     ...(endedSeries > 0
       ? [`Before that, each server gets one sample of ${whole(endedSeries)} series of pods that have ended.`]
       : []),
