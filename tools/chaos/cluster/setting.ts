@@ -10,7 +10,7 @@ export interface Setting {
   readonly members: readonly string[];
   /** Two more brokers that may join. */
   readonly joiners: readonly [string, string];
-  /** The brokers that run the last release. By default there are none. */
+  /** The brokers that run the last release. Such a broker has to form the cluster, because it cannot join a newer one that has tokens. */
   readonly released?: readonly string[];
   /** Values of `--set`, other than the address of Redis. */
   readonly set: readonly string[];
@@ -25,7 +25,7 @@ const four = { members: ["a", "b", "c", "d"], joiners: ["e", "f"] } as const;
  */
 export const settings = {
   "level-2": { ...three, redis: undefined, set: [] },
-  "level-mixed": { ...three, redis: undefined, released: ["b"], set: [] },
+  "level-mixed": { ...three, redis: undefined, released: ["a"], set: [] },
   "level-3": { ...four, redis: undefined, set: ["cluster.copies=3"] },
   "redis-sentinel": { ...three, redis: "sentinel", set: [] },
   "redis-cluster": { ...three, redis: "cluster", set: [] },
