@@ -43,6 +43,7 @@ export class Brokers {
   readonly #options: BrokersOptions;
   readonly #proxies: Proxies | undefined;
   #faultyDisks: FaultyDisks | undefined;
+  readonly #released: Set<string>;
   readonly #disks = new Map<string, Disk>();
   /** The ports of each broker, which stay the same across restarts. */
   readonly #ports = new Map<string, { readonly peerPort: number; readonly grpcPort: number }>();
@@ -50,6 +51,7 @@ export class Brokers {
   private constructor(directory: string, options: BrokersOptions) {
     this.#directory = directory;
     this.#options = options;
+    this.#released = new Set(options.released);
     this.#proxies = options.hasProxies ? new Proxies(possibleNodeIds) : undefined;
   }
 
@@ -156,8 +158,9 @@ export class Brokers {
     }
   }
 
-  /** Deletes the data of a stopped broker. */
+  /** Deletes the data of a stopped broker. One of the last release is also upgraded, because it could not join again. */
   async loseDisk(nodeId: string): Promise<void> {
+    this.#released.delete(nodeId);
     await rm(this.diskOf(nodeId).directory, { recursive: true });
   }
 
@@ -259,7 +262,7 @@ export class Brokers {
 
   /** Starts a broker. Every broker gets the same bootstrap arguments at every start. */
   async #start(nodeId: string): Promise<BrokerProcess> {
-    const { args, released, hasSmallDisks } = this.#options;
+    const { args, hasSmallDisks } = this.#options;
     const disk = this.#disks.get(nodeId) ?? (await Disk.create(this.#directory, nodeId, hasSmallDisks));
     this.#disks.set(nodeId, disk);
     const { peerPort, grpcPort } = this.#ports.get(nodeId)!;
@@ -273,7 +276,7 @@ export class Brokers {
         ...["--peer-port", `${peerPort}`, "--grpc-port", `${grpcPort}`],
         ...args,
       ],
-      sources: released.includes(nodeId) ? this.#releaseFolder : undefined,
+      sources: this.#released.has(nodeId) ? this.#releaseFolder : undefined,
       proxies: this.#proxiesOf(nodeId),
       env: this.#faultyDisks?.envOf(nodeId),
     });
