@@ -30,7 +30,7 @@ export interface UnionViewDeps {
   readonly openAccount?: OpenAccount | undefined;
   readonly shares: Pick<CopyShares, "plan">;
   readonly divide: CopyShares["divide"];
-  /** Asks this broker's store, which stands for all, because the members evict their hosts by the same rules. */
+  /** Asks only this broker's store. That is a good estimate, because all members evict hosts by the same rules. */
   readonly isLatestCostly: QueryView["isLatestCostly"];
   /** The changes of all members' stores; undefined when one does not answer. */
   readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
