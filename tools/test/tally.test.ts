@@ -30,7 +30,11 @@ test("each test counts as one, and each other task as one", () => {
 
 test("failed tests are counted one by one", () => {
   const reported = report(file("a/x.test.ts", { failed: 2 }), file("a/y.test.ts", { failed: 1 }));
-  expect(tally(testsOfA, () => reported)).toMatchObject({ passed: 6, failed: 3, failures: ["a:test"] });
+  expect(tally(testsOfA, () => reported)).toMatchObject({
+    passed: 6,
+    failed: 3,
+    failures: ["a/x.test.ts", "a/y.test.ts"],
+  });
 });
 
 test("a file that could not be loaded counts as a failure", () => {
@@ -75,7 +79,7 @@ test.each<[string, TestReport | undefined]>([
     () => report(broken),
     () => second,
   );
-  expect(sum).toMatchObject({ passed: 2, failed: 1, failures: ["a:test"], flaky: [] });
+  expect(sum).toMatchObject({ passed: 2, failed: 1, failures: ["a/x.test.ts"], flaky: [] });
 });
 
 test("a run that crashed stays failed, whatever its files do alone", () => {
@@ -91,11 +95,9 @@ test("a run that crashed stays failed, whatever its files do alone", () => {
   ).toMatchObject({ failed: 1, failures: ["a:test failed outside of its tests: read ECONNRESET"] });
 });
 
-test("failed files run once more, unless there are so many that something is broken", () => {
-  const failing = Array.from({ length: 6 }, (_, i) => file(`a/${i}.test.ts`, { failed: 1 }));
-  const few = report(...failing.slice(0, 5), file("a/fine.test.ts"));
-  expect(filesToRepeat(testsOfA, () => few)).toEqual(
-    failing.slice(0, 5).map(({ path }) => ({ projectName: "a", path })),
+test("failed files run once more", () => {
+  const failing = [0, 1].map((i) => file(`a/${i}.test.ts`, { failed: 1 }));
+  expect(filesToRepeat(testsOfA, () => report(...failing, file("a/fine.test.ts")))).toEqual(
+    failing.map(({ path }) => ({ projectName: "a", path })),
   );
-  expect(filesToRepeat(testsOfA, () => report(...failing))).toEqual([]);
 });

@@ -271,8 +271,10 @@ describe("series with a label instance", () => {
     await mkdir(join(directory, "journal"));
     await cp(fixture, join(directory, "journal", "0"));
     const store = await openStore(directory);
-    const [partition] = await collect(store.partitions());
-    const pieces = await collect(store.pieces(partition!));
-    expect(pieces.map(({ bytes }) => bytes)).toEqual(fragments.map(({ bytes }) => bytes));
+    // The store flushes a journal of an older version in the background, so the form of its pieces varies.
+    const model = new MemoryStore();
+    await model.open();
+    await model.write(fragments);
+    expect(await contentsOf(store, ["a"])).toEqual(await contentsOf(model, ["a"]));
   });
 });

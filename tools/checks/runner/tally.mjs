@@ -3,9 +3,6 @@
 /** @import { TestReport } from "../../harness/test-report.ts" */
 /** @typedef {{ tasks: { taskId: string, target: string, projectName: string, status: number }[] }} Run nx's own record */
 
-/** If more files than this fail, the cause is not flakiness, and they are not run again. */
-const flakyFilesMax = 5;
-
 /**
  * Counts one for each test, and one for each other task.
  *
@@ -43,11 +40,10 @@ export function tally(run, reportOf, secondReportOf = () => undefined) {
       sum.passed += file.passed;
       sum.skipped += file.skipped;
       // A file that could not be loaded has no failed test.
-      if (!file.ok) sum.failed += Math.max(file.failed, 1);
+      if (!file.ok) fail(Math.max(file.failed, 1), file.path);
       isExplained ||= !first.ok;
     }
-    if (sum.failed > failedBefore) sum.failures.push(taskId);
-    else if (report.crashed || !isExplained)
+    if (sum.failed === failedBefore && (report.crashed || !isExplained))
       fail(1, [`${taskId} failed outside of its tests`, ...new Set(report.errors)].join(": "));
   }
   return sum;
@@ -63,12 +59,11 @@ export function tally(run, reportOf, secondReportOf = () => undefined) {
  * @returns {{ projectName: string, path: string }[]}
  */
 export function filesToRepeat(run, reportOf) {
-  const failed = run.tasks.flatMap(({ target, projectName }) => {
+  return run.tasks.flatMap(({ target, projectName }) => {
     const report = target === "test" ? reportOf(projectName) : undefined;
     if (report === undefined || report.crashed) return [];
     return report.files.filter((file) => !file.ok).map(({ path }) => ({ projectName, path }));
   });
-  return failed.length > flakyFilesMax ? [] : failed;
 }
 
 /** @param {undefined | TestReport} report of a run of one file */

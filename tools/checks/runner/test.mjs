@@ -169,7 +169,11 @@ function describeStop({ run, stop }) {
   return `${stoppedTasks(run, stop).join(", ")} ${why}${where}`;
 }
 
-/** Runs each of the test files alone. @returns their reports by path */
+/**
+ * Runs each of the test files alone, until one fails again, because the suite has then failed whatever the others do.
+ *
+ * @returns the reports of those that passed, by path
+ */
 async function repeat(projects, files, limits) {
   const reports = new Map();
   for (const { projectName, path: file } of files) {
@@ -178,7 +182,8 @@ async function repeat(projects, files, limits) {
     const args = ["run", path.join(root, file)];
     const { status, stop } = await runTool("vitest", args, projects.get(projectName), limits);
     if (stop !== undefined) console.log(`== ${file} did not end (${stop.reason})`);
-    else if (status === 0) reports.set(file, readReport(projects, projectName));
+    if (stop !== undefined || status !== 0) break;
+    reports.set(file, readReport(projects, projectName));
   }
   return reports;
 }
