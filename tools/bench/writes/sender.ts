@@ -14,7 +14,8 @@ export interface WriteRequest {
 }
 
 export function requestOf(fleet: NumberedFleet, samples: readonly NumberedSample[]): WriteRequest {
-  const body = compressed(fleet.encode(samples));
+  // The compressor returns a view of a buffer that is larger than its input. Thousands of kept requests would hold gigabytes.
+  const body = Buffer.from(compressed(fleet.encode(samples)));
   return { body, samples: samples.length, oldestMs: samples[0]!.timestampMs };
 }
 
