@@ -29,6 +29,12 @@ it("once a token exists, a broker joins only with an admin token", { timeout }, 
     await expect(cluster.start("b", { args: [`access.adminToken=${token}`] })).rejects.toThrow(
       "not a valid admin token",
     );
+  const clients = new PeerClients(undefined);
+  onTestFinished(() => clients.retain(new Set()));
+  const older = { ...a.state.members.get("a")!, nodeId: "b", incarnation: "b", version: "0.5.0" };
+  await expect(
+    clients.once(cluster.seed, (peer) => peer.join({ member: older, isStoreShared: true })),
+  ).rejects.toThrow("brokers before 0.6.0 cannot present one: upgrade it");
   expect([...a.state.members.keys()]).toEqual(["a"]);
 
   await vi.waitFor(() => expect(a.state.peerSecret?.pending).toEqual([]), waiting);

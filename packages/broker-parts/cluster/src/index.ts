@@ -77,6 +77,12 @@ export { assertNotRemoved, removalOf, removedCertificate } from "./state/removal
 export { assertKeepsCoverage } from "./state/ring-change.ts";
 export { decodeStateBackup, encodeStateBackup } from "./state/state-backup.ts";
 export { addToken, revokeToken, type TokenState } from "./state/tokens.ts";
-export { announcedVersion, commonCommandVersion, membersWithout, softwareVersion } from "./state/version.ts";
+export {
+  announcedVersion,
+  commonCommandVersion,
+  knownCommandVersion,
+  membersWithout,
+  softwareVersion,
+} from "./state/version.ts";
 export { allowsZoneQuorum, coverageProblem } from "./state/zone-coverage.ts";
 export { planSuccessor, planVoters, voterCount } from "./voter-plan.ts";

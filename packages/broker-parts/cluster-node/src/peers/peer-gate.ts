@@ -1,6 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
-import { type ClusterState, certifiedNameOf } from "@mon/cluster";
+import { type ClusterState, certifiedNameOf, knownCommandVersion, safeDefaultsSince } from "@mon/cluster";
 import type { JoinRequest } from "@mon/proto/internal";
 import type { AuditLog } from "@mon/rpc";
 import { type PeerCredentials, peerSecretHeader } from "../access/peer-credentials.ts";
@@ -85,9 +85,7 @@ export class PeerGate {
     if (credentials === undefined || credentials.isSecret(context.requestHeader.get(peerSecretHeader)))
       return;
     if (credentials.mayJoin(await read(), request, Date.now())) return;
-    const problem =
-      request.adminToken === "" ? "it has no credential" : "its access.adminToken is not a valid admin token";
-    const reason = `the cluster requires tokens, and ${problem}: start it with --set access.adminTokenFile=<file with an admin token>`;
+    const reason = `the cluster requires tokens, and ${joinProblemOf(request)}`;
     this.#refuse(context, request.member?.nodeId ?? "", reason);
   }
 
@@ -106,4 +104,13 @@ export class PeerGate {
     this.#deps.audit.refused({ who: `broker:${nodeId}`, role: "peer", address, operation }, reason);
     throw new ConnectError(reason, Code.PermissionDenied);
   }
+}
+
+/** Says why a broker has presented no valid token, and what to do. */
+function joinProblemOf({ adminToken, member }: JoinRequest): string {
+  const remedy = "start it with --set access.adminTokenFile=<file with an admin token>";
+  if (adminToken !== "") return `its access.adminToken is not a valid admin token: ${remedy}`;
+  return knownCommandVersion(member?.version ?? "") < safeDefaultsSince
+    ? `brokers before 0.6.0 cannot present one: upgrade it, and ${remedy}`
+    : `it has no credential: ${remedy}`;
 }
