@@ -128,5 +128,10 @@ function isOvertaken(error: unknown, before: ClusterState, after: ClusterState):
 
 /** Whether {@link VersionCheck.admit} failed only because the cluster did not respond in time. */
 export function isRetryable(error: unknown): error is Error {
-  return error instanceof RaftError || (error instanceof Error && error.name === "TimeoutError");
+  // Raft rejects a call whose signal has timed out with an AbortError, and gives the signal's reason as its cause.
+  return error instanceof RaftError || (error instanceof Error && [error, error.cause].some(isTimeout));
+}
+
+function isTimeout(reason: unknown): boolean {
+  return reason instanceof DOMException && reason.name === "TimeoutError";
 }
