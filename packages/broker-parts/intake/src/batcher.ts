@@ -42,10 +42,11 @@ export interface Destination<Item, Result> {
 }
 
 /**
- * How long a message waits for the response to the previous one, unless it is full, in milliseconds. Responses take longer when a broker
- * is busy, so it then gets fewer and larger messages.
+ * How long a message may wait for the response to the previous one, unless it is full, in milliseconds. Within these bounds, it is the
+ * time by which the last response was slower than the fastest. That time is spent in queues, which fewer and larger messages shorten. A
+ * distant broker is always slow, and waiting longer for it would gain nothing.
  */
-const gatherMsMax = 50;
+const gatherMs = { least: 50, most: 1_000 } as const;
 
 /**
  * Gathers items into flushes. While the destination is idle, items are written at once; those that arrive during a flush form
@@ -61,6 +62,9 @@ export class Batcher<Item, Result> {
   #inFlight = 0;
   #lingerTimer: Timer | undefined;
   #hasLingered = false;
+  /** The duration of the fastest flush, and the time by which the last one was slower, in milliseconds. */
+  #fastestMs = Number.POSITIVE_INFINITY;
+  #delayMs = 0;
   #drained: (() => void)[] = [];
 
   /** @throws {RangeError} if an option is out of range */
@@ -129,11 +133,16 @@ export class Batcher<Item, Result> {
     for (const resolve of this.#drained.splice(0)) resolve();
   }
 
+  get #gatherMs(): number {
+    if (!this.#destination.isRemote || this.#inFlight === 0) return 0;
+    // The rest of the time that an item may be queued is left for a free slot.
+    return Math.min(Math.max(gatherMs.least, this.#delayMs), gatherMs.most, this.#waitMsMax / 2);
+  }
+
   /** Whether to flush now: the next flush is full, or has lingered long enough. Otherwise starts the linger timer. */
   #isFlushDue(): boolean {
     const { batchReportsMax, batchBytesMax } = this.#options;
-    const gatherMs = this.#destination.isRemote && this.#inFlight > 0 ? gatherMsMax : 0;
-    const lingerMs = Math.max(this.#options.lingerMs, gatherMs);
+    const lingerMs = Math.max(this.#options.lingerMs, this.#gatherMs);
     const isFull = this.queued >= batchReportsMax || this.#queue.bytes >= batchBytesMax;
     if (lingerMs === 0 || isFull || this.#hasLingered) return true;
     this.#lingerTimer ??= this.#clock.setTimeout(() => {
@@ -176,11 +185,15 @@ export class Batcher<Item, Result> {
 
   async #flush(writes: readonly PendingWrite<Item, Result>[]): Promise<void> {
     this.#inFlight++;
+    const sinceMs = monotonicNow(this.#clock);
     const written = this.#written(writes);
     const fates = await this.#withTimeout(writes, written);
     for (let i = 0; i < writes.length; i++) writes[i]!.landed(fates[i]!);
     // A flush that timed out keeps its slot. Otherwise flushes would pile up on a store that hangs.
     await written;
+    const tookMs = monotonicNow(this.#clock) - sinceMs;
+    this.#fastestMs = Math.min(this.#fastestMs, tookMs);
+    this.#delayMs = tookMs - this.#fastestMs;
     this.#inFlight--;
     this.#pump();
   }

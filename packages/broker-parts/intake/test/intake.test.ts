@@ -573,7 +573,7 @@ describe("natural batching, in virtual time", () => {
     );
   });
 
-  it("sends to an idle broker at once, and gathers for a busy one until it responds, but for at most 50 ms", async () => {
+  function remoteBatcher() {
     const clock = new VirtualClock();
     const messages: { items: readonly number[]; respond(): void }[] = [];
     const write = (items: readonly number[]) =>
@@ -585,6 +585,28 @@ describe("natural batching, in virtual time", () => {
       await clock.advance(ms);
       return messages.map(({ items }) => items.join());
     };
+    return { messages, sentAfter };
+  }
+
+  it.each([
+    { broker: "is distant", responsesMs: [400, 420], gatherMs: 50 },
+    { broker: "has become busy", responsesMs: [10, 310], gatherMs: 300 },
+    { broker: "is overloaded", responsesMs: [10, 4_000], gatherMs: 1_000 },
+    { broker: "has recovered", responsesMs: [10, 900, 20], gatherMs: 50 },
+  ])("gathers for $gatherMs ms for a broker that $broker", async ({ responsesMs, gatherMs }) => {
+    const { messages, sentAfter } = remoteBatcher();
+    for (const ms of responsesMs) {
+      await sentAfter(ms, 0);
+      messages.at(-1)!.respond();
+      await sentAfter(0);
+    }
+    expect((await sentAfter(0, 1)).at(-1)).toBe("1");
+    expect((await sentAfter(gatherMs - 1, 2)).at(-1)).toBe("1");
+    expect((await sentAfter(1, 3)).at(-1)).toBe("2,3");
+  });
+
+  it("sends to an idle broker at once, and otherwise gathers until it responds, but for at most 50 ms", async () => {
+    const { messages, sentAfter } = remoteBatcher();
     expect(await sentAfter(0, 1, 2)).toEqual(["1,2"]);
     expect(await sentAfter(30, 3, 4)).toEqual(["1,2"]);
     messages[0]!.respond();
