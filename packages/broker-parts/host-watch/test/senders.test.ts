@@ -181,3 +181,19 @@ describe.each<[string, Partial<Transport>]>([
     expect([world.down, world.lateSenders]).toEqual([[...gateway.dead].sort(), []]);
   });
 });
+
+it.each([20_000, 40_000, 100_000])(
+  "a sender of many hosts that stops for %i ms causes five questions an interval for each, and only its dead host is down",
+  async (lengthMs) => {
+    const senders = Array.from({ length: 10 }, (_, shard) => new Sender(`web${shard}`, 60));
+    await using world = new SenderWorld({ brokers: 2, keepsAlive: true, batchMs: 1_000 }, senders);
+    await world.pass(2 * minute);
+    for (const sender of senders) sender.state = "stopped";
+    senders[0]!.dead.add("web0-7");
+    await world.pass(lengthMs);
+    expect(world.questions).toBeLessThan((600 * 5 * lengthMs) / intervalMs);
+    for (const sender of senders) sender.state = "running";
+    await world.pass(minute);
+    expect([world.down, world.lateSenders]).toEqual([["web0-7"], []]);
+  },
+);

@@ -58,6 +58,8 @@ export interface SenderWaitsDeps {
 interface Wait {
   state: SenderState;
   readonly sinceMs: number;
+  /** When its sender's progress was last asked for. */
+  askedMs: number;
   /** When the host's last report had arrived. A later report begins a new wait. */
   lastMs: number;
   /** The due time from which the host's deadline counts. */
@@ -77,6 +79,11 @@ const farBehindMs = 60_000;
 const stepIntervalsMax = 1.05;
 /** The time between two polls, in milliseconds: at least `least`, `perHost` for each question, and `perWait` for each host that waits. */
 const pollMs = { least: 500, perHost: 0.2, perWait: 0.005 } as const;
+/**
+ * Every broker answers every question, and a stalled sender makes all its hosts wait. So a question is repeated only after `perWait`
+ * milliseconds for each host that waits, or after `intervalsMax` of its host's interval.
+ */
+const repeatAfter = { perWait: 10, intervalsMax: 0.2 } as const;
 /** Further hosts take turns, because a broker answers the questions of a poll without a pause. */
 const questionsMax = 5_000;
 
@@ -106,6 +113,7 @@ export class SenderWaits {
     this.#waits.set(key, {
       state: "lagging",
       sinceMs: this.#deps.now(),
+      askedMs: Number.NEGATIVE_INFINITY,
       lastMs,
       fromMs,
       progress: undefined,
@@ -121,7 +129,11 @@ export class SenderWaits {
   /** Asks for the progress of the senders, unless that was done recently or is under way. It never rejects. */
   async poll(): Promise<void> {
     const { now, host, rhythm, progressOf } = this.#deps;
-    if (now() < this.#nextPollMs) return;
+    const nowMs = now();
+    if (nowMs < this.#nextPollMs) return;
+    const isDue = ({ askedMs }: Wait, { intervalMs }: KeptRhythm): boolean =>
+      nowMs - askedMs >=
+      Math.min(repeatAfter.perWait * this.#waits.size, repeatAfter.intervalsMax * intervalMs);
     const asked: [SenderQuestion, Wait][] = [];
     const turn = this.#turn ?? this.#waits.keys();
     for (const key of turn) {
@@ -130,7 +142,10 @@ export class SenderWaits {
       const sender = found?.profile?.sender;
       const hasReported = pattern?.lastMs !== wait.lastMs && found?.reporting?.behindMs === undefined;
       if (sender === undefined || pattern === undefined || (hasReported && !sender.isLate)) this.forget(key);
-      else if (sender.isLate || (wait.state !== "passed" && found?.state !== "down"))
+      else if (
+        (sender.isLate || (wait.state !== "passed" && found?.state !== "down")) &&
+        isDue(wait, pattern)
+      )
         asked.push([
           { key, sender: sender.name, intervalMs: pattern.intervalMs, witnesses: wait.witnesses },
           wait,
@@ -141,6 +156,7 @@ export class SenderWaits {
     this.#nextPollMs = now() + Math.floor(this.#waits.size * pollMs.perWait);
     if (asked.length === 0) return;
     this.#nextPollMs = Number.POSITIVE_INFINITY;
+    for (const [, wait] of asked) wait.askedMs = nowMs;
     const responses = await progressOf(asked.map(([question]) => question));
     this.#nextPollMs = now() + Math.max(pollMs.least, asked.length * pollMs.perHost);
     for (const [question, wait] of asked)

@@ -23,6 +23,7 @@ export const plainMethods: readonly DescMethod[] = [
   AvailabilityPeerService.method.getAvailability,
   ClaimPeerService.method.pullClaims,
   FlushService.method.carry,
+  HostPeerService.method.getSenderViews,
   HostPeerService.method.tellOfHosts,
   LossPeerService.method.exchangeStamps,
   MetadataPeerService.method.pullMetadata,

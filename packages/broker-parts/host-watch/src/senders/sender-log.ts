@@ -160,7 +160,7 @@ export class SenderLog {
 
   /** Returns the name of a host's sender; undefined unless that forwards other hosts too. */
   senderOf(route: Route): string | undefined {
-    if (!someWitness(route, () => true) && namedWitnesses(route).length === 0) return undefined;
+    if (!hasWitness(route) && namedWitnesses(route).length === 0) return undefined;
     const name = senderNameOf(route);
     this.#named.set(name, route);
     return name;
@@ -241,32 +241,37 @@ function namedWitnesses({ hostId, channel, previous }: Route): string[] {
 /** Adds the witnesses of some hosts, and theirs while there are few, because a single request may have only a few hosts. */
 function withWitnesses(routes: readonly Route[]): Route[] {
   const all = new Set(routes);
-  // The loop also visits the routes that it adds.
+  const visited = new Set<Channel>();
+  // The loop also visits the routes that it adds. Most of them share their channels.
   for (const route of all) {
-    someWitness(route, (witness) => {
-      all.add(witness);
-      return false;
-    });
+    const { mate, channel, previous } = route;
+    if (mate !== undefined && isWitnessOf(route, mate)) all.add(mate);
+    for (const each of [channel, previous]) {
+      if (each === undefined || visited.has(each)) continue;
+      visited.add(each);
+      for (const other of each.routes) if (isWitnessOf(route, other)) all.add(other);
+    }
     if (all.size >= channelHostsMax) break;
   }
   return [...all];
 }
 
-/**
- * Visits the other hosts that have shared a channel with this one, and still come from a sender of the same name, until `test` accepts
- * one. Some come twice.
- */
-function someWitness(route: Route, test: (witness: Route) => boolean): boolean {
+function hasWitness(route: Route): boolean {
   const { channel, previous, mate } = route;
-  const accepts = (other: Route): boolean =>
+  const isWitness = (other: Route): boolean => isWitnessOf(route, other);
+  return (
+    (mate !== undefined && isWitness(mate)) ||
+    channel?.routes.some(isWitness) === true ||
+    previous?.routes.some(isWitness) === true
+  );
+}
+
+/** Whether a host that has shared a channel with `route` still comes from a sender of the same name. */
+function isWitnessOf(route: Route, other: Route): boolean {
+  return (
     other !== route &&
     other.isWitness &&
-    other.channel?.name === channel?.name &&
-    other.arrivalMs >= route.arrivalMs - witnessMs &&
-    test(other);
-  return (
-    (mate !== undefined && accepts(mate)) ||
-    channel?.routes.some(accepts) === true ||
-    (previous !== channel && previous?.routes.some(accepts) === true)
+    other.channel?.name === route.channel?.name &&
+    other.arrivalMs >= route.arrivalMs - witnessMs
   );
 }

@@ -62,6 +62,8 @@ export class SenderWorld {
   /** Whether the brokers can commit records, and whether they reach each other. */
   canCommit = true;
   arePeersReachable = true;
+  /** How often all brokers were asked about the sender of a host. */
+  questions = 0;
   readonly #transport: Transport;
   readonly #senders: readonly Sender[];
   readonly #fsms: HostsFsm[];
@@ -228,6 +230,7 @@ export class SenderWorld {
     const askAll = async (questions: readonly SenderQuestion[]) =>
       new Map(
         questions.flatMap((question) => {
+          this.questions++;
           const views = this.#listeners.flatMap(({ senders }) => senders.viewOf(question) ?? []);
           return views.length === 0 ? [] : [[question.key, combined(views)] as const];
         }),
