@@ -203,7 +203,10 @@ export class FailureDetector {
 
   /** Whether the local clock is too far from the peers' clocks to validate timestamps. */
   get isClockOff(): boolean {
-    return Math.abs(this.skewMs ?? 0) > this.#options.skewMsMax;
+    const isOff = (skewMs = 0): boolean => Math.abs(skewMs) > this.#options.skewMsMax;
+    // Each reading of the time asks this, so the median is computed only if some clock is off.
+    for (const { skewMs } of this.#peers.values()) if (isOff(skewMs)) return isOff(this.skewMs);
+    return false;
   }
 
   get #suspectAfterMs(): number {
