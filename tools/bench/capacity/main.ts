@@ -17,6 +17,11 @@ const help = `Searches for the largest fleet that brokers hold, with a scrape ev
 and get two more. They then must answer the dashboards and evaluate all rules while the scrapes go on, and must reject no sample. A trial
 takes two to four minutes. It has no long history, and its pods do not change, so a fleet in production needs some more memory.
 
+Brokers that share few cores run out of CPU time before they run out of memory. A slower clock for all programs gives each more CPU time
+for a scrape, and the trials take longer. For seven brokers on two cores:
+
+  faketime -f '+0 x0.25' npm run bench -- capacity --cgroups <list>
+
 usage: npm run bench -- capacity --cgroups <list> [options]
 
   --cgroups <list>    a cgroup with a memory limit for each broker, with commas; "none" sets no limit. To make one, as root:

@@ -1,5 +1,6 @@
 import fs from "node:fs";
 import path from "node:path";
+import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePorts } from "../../harness/free-port.ts";
 import { TempDirectory } from "../../harness/temp-directory.ts";
@@ -38,6 +39,8 @@ const scrapes = { past: 3, beforeFlush: 2, beforeQueries: 4 } as const;
 const trialMsMax = 600_000;
 /** Queries look back for five minutes, so brokers that lag more return nothing. */
 const lagMsMax = 300_000;
+/** Under `faketime`, the brokers need these to share the sender's clock. */
+const faketimeVariables = /^(LD_PRELOAD$|FAKETIME)/;
 
 /** Starts empty brokers, and finds out whether they store a fleet and answer its dashboards and rules. */
 export async function runTrial(trial: Trial): Promise<TrialResult> {
@@ -46,7 +49,10 @@ export async function runTrial(trial: Trial): Promise<TrialResult> {
   await using stack = new AsyncDisposableStack();
   const args = [...trial.args, `--prometheus-config=${writeRules(temp.path, trial.groups)}`];
   const peerPorts = await freePorts(trial.brokers);
-  const brokers = await startBrokers(stack, { ...trial, args, folder: temp.path, peerPorts }, true);
+  const env = Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => faketimeVariables.test(name)),
+  );
+  const brokers = await startBrokers(stack, { ...trial, args, env, folder: temp.path, peerPorts }, true);
   const { series, ups } = countSeries(fleet);
 
   const ended = new AbortController();

@@ -19,6 +19,7 @@ export interface InstalledBrokers {
   /** The cgroup of each broker, if they have any. */
   readonly cgroups: readonly string[];
   readonly args: readonly string[];
+  readonly env?: NodeJS.ProcessEnv;
 }
 
 const readyMsMax = 180_000;
@@ -26,7 +27,7 @@ const readyMsMax = 180_000;
 /** Starts brokers, and waits until they are ready. @param isNew - false for a restart on their data */
 export async function startBrokers(
   stack: AsyncDisposableStack,
-  { installed, folder, peerPorts, cgroups, args }: InstalledBrokers,
+  { installed, folder, peerPorts, cgroups, args, env = {} }: InstalledBrokers,
   isNew: boolean,
 ): Promise<InstalledBroker[]> {
   const joining = isNew ? ["--bootstrap", "--join", peerPorts.map((port) => `127.0.0.1:${port}`).join()] : [];
@@ -36,7 +37,7 @@ export async function startBrokers(
       if (peerPorts.length > 1) own.push("--node-id", `broker-${i}`, "--peer-port", `${port}`, ...joining);
       const cgroup = cgroups[i];
       const program = stack.use(
-        new Program(installed, "mon-broker", own, cgroup === undefined ? {} : { cgroup }),
+        new Program(installed, "mon-broker", own, cgroup === undefined ? { env } : { env, cgroup }),
       );
       const urls = await program.listening();
       await untilReady(urls.http);
