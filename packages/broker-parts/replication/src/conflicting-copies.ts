@@ -1,3 +1,4 @@
+import type { WriteFate } from "@mon/store";
 import type { ValueConflict } from "@mon/store/internal";
 
 /** What the copies of a fragment have said about its values. */
@@ -13,11 +14,22 @@ export interface JudgedConflicts {
  * and readers then get the greater of the two (R4). The sender is told the truth about that result.
  */
 export function judgeConflicts(ofCopies: readonly (readonly ValueConflict[])[]): JudgedConflicts {
-  const bySample = Map.groupBy(ofCopies.flat(), ({ index, row }) => `${index} ${row}`);
+  const bySample = Map.groupBy(ofCopies.flat(), placeOf);
   const conflicts = [...bySample.values()].flatMap((reported) =>
     reported.length === ofCopies.length ? reported[0]! : (reported.find(isLost) ?? []),
   );
   return { conflicts, isOverruled: conflicts.length < bySample.size };
+}
+
+/** Adds conflicts that were found earlier to the result of writing the fragment with the stored values instead. */
+export function withConflicts(fate: WriteFate, earlier: readonly ValueConflict[] | undefined): WriteFate {
+  if (fate.status !== "stored" || earlier === undefined) return fate;
+  const byPlace = new Map([...(fate.conflicts ?? []), ...earlier].map((each) => [placeOf(each), each]));
+  return { ...fate, conflicts: [...byPlace.values()] };
+}
+
+function placeOf({ index, row }: ValueConflict): string {
+  return `${index} ${row}`;
 }
 
 /** A mixture of two histograms is omitted (P13), so the new one never counts as stored. */

@@ -1,8 +1,10 @@
 import { type Clock, sleep } from "@mon/base/internal";
 import type { Fragment, WriteFate } from "@mon/store";
-import { payloadBytesOf, withStoredValues } from "@mon/store/internal";
+import { payloadBytesOf, type ValueConflict, withStoredValues } from "@mon/store/internal";
 import { callWithin } from "./call.ts";
+import { withConflicts } from "./conflicting-copies.ts";
 import { ReplicationError } from "./errors.ts";
+import { formerOwnerOf } from "./former-owner.ts";
 import { FullMembers } from "./full-members.ts";
 import { JoinedWrites } from "./joined-writes.ts";
 import type { PeersById } from "./peer.ts";
@@ -111,6 +113,47 @@ export class Coordinator {
     fragments: readonly Fragment[],
     forwardedEpochs: readonly (number | undefined)[] = [],
   ): Promise<readonly WriteFate[]> {
+    if (this.#deps.book.rings.change === undefined) return await this.#write(fragments, forwardedEpochs);
+    const conflicts = await this.#askFormerOwners(fragments, forwardedEpochs);
+    const corrected = fragments.map((fragment, at) =>
+      conflicts[at] === undefined
+        ? fragment
+        : { ...withStoredValues(fragment, conflicts[at]), conflictCheck: fragment.conflictCheck },
+    );
+    const fates = await this.#write(corrected, forwardedEpochs);
+    return fates.map((fate, at) => withConflicts(fate, conflicts[at]));
+  }
+
+  /** Writes fragments to their {@link formerOwnerOf | former owners}. @returns for each fragment, the values that this owner has kept out */
+  async #askFormerOwners(
+    fragments: readonly Fragment[],
+    forwardedEpochs: readonly (number | undefined)[],
+  ): Promise<readonly (readonly ValueConflict[] | undefined)[]> {
+    const { book, isLive, isOverdue } = this.#deps;
+    const isFit = (nodeId: string): boolean => isLive(nodeId) && isOverdue?.(nodeId) !== true;
+    const byTarget = new Map<string, Part[]>();
+    const tallies = fragments.map((fragment, at) => {
+      const nodeId = formerOwnerOf(fragment, book, isFit);
+      if (nodeId === undefined || this.#isVoid(forwardedEpochs[at])) return undefined;
+      const tally = new Tally([{ nodeIds: [nodeId], quorum: 1 }]);
+      addPart(byTarget, [nodeId], { fragment, tally });
+      return tally;
+    });
+    await Promise.all(Array.from(byTarget, ([id, parts]) => this.#send(id, book.epoch, parts, new Set())));
+    return tallies.map((tally) => {
+      const fate = tally?.fate;
+      return fate?.status === "stored" ? fate.conflicts : undefined;
+    });
+  }
+
+  #isVoid(forwardedEpoch: number | undefined): boolean {
+    return forwardedEpoch !== undefined && forwardedEpoch < lastDeleteEpochOf(this.#deps.book.rings);
+  }
+
+  async #write(
+    fragments: readonly Fragment[],
+    forwardedEpochs: readonly (number | undefined)[],
+  ): Promise<readonly WriteFate[]> {
     const results: WriteFate[] = [];
     const absent = new Set<string>();
     const overruled: number[] = [];
@@ -119,8 +162,7 @@ export class Coordinator {
     for (let round = 0; round < this.#roundsMax && open.length > 0; round++) {
       if (round > 0 && open.some((index) => this.#targetsOf(fragments[index]!, absent) === undefined))
         await sleep(this.#deps.clock, this.#gatherMs);
-      const deleteEpoch = lastDeleteEpochOf(this.#deps.book.rings);
-      const isVoid = (index: number): boolean => (forwardedEpochs[index] ?? deleteEpoch) < deleteEpoch;
+      const isVoid = (index: number): boolean => this.#isVoid(forwardedEpochs[index]);
       for (const index of open.filter(isVoid))
         results[index] = this.#retry("a delete has begun since it was forwarded");
       open = open.filter((index) => !isVoid(index));
@@ -147,16 +189,14 @@ export class Coordinator {
       const result = results[index]!;
       return result.status === "stored" ? result.conflicts : undefined;
     });
-    const fates = await this.write(
+    const fates = await this.#write(
       indexes.map((index, at) => ({
         ...withStoredValues(fragments[index]!, conflicts[at]),
         conflictCheck: undefined,
       })),
       indexes.map((index) => forwardedEpochs[index]),
     );
-    for (const [at, fate] of fates.entries())
-      results[indexes[at]!] =
-        fate.status === "stored" && conflicts[at] ? { ...fate, conflicts: conflicts[at] } : fate;
+    for (const [at, fate] of fates.entries()) results[indexes[at]!] = withConflicts(fate, conflicts[at]);
   }
 
   /** Waits for the next heartbeats if a member has just failed or is not storing yet, to avoid writing too few copies. */

@@ -1,0 +1,25 @@
+import type { Fragment } from "@mon/store";
+import type { RingView } from "./ring-view.ts";
+
+/** Brokers may use the old ring for a moment after a change has begun, and the clocks of senders differ. */
+const marginMs = 10_000;
+
+/**
+ * Returns the member that must compare a fragment with the stored values first, because the ring changes. New owners lack the samples
+ * from before the change until they have copied them. They would accept a second value, which might then replace the first (R4).
+ *
+ * @returns undefined if the new owners can compare it, or if no owner under the current ring is fit
+ */
+export function formerOwnerOf(
+  { hostId, timestampMs, conflictCheck }: Fragment,
+  { rings: { change }, topology }: Pick<RingView, "rings" | "topology">,
+  isFit: (nodeId: string) => boolean,
+): string | undefined {
+  if (conflictCheck === undefined || change === undefined || timestampMs > change.sinceMs + marginMs)
+    return undefined;
+  const former = topology.inForce.owners(hostId, timestampMs);
+  const next = topology.forWrites.owners(hostId, timestampMs);
+  if (next.every((id) => former.includes(id))) return undefined;
+  // An owner that stays gets the fragment anyway.
+  return former.find((id) => next.includes(id) && isFit(id)) ?? former.find(isFit);
+}
