@@ -88,7 +88,7 @@ describe("ring", () => {
   it("shows who has which share", async () => {
     const { code, stdout } = await run("ring");
     expect(code).toBe(0);
-    expect(stdout).toMatch(/^epoch 2, 2 copies wanted, a host moves on every 1h\n/);
+    expect(stdout).toMatch(/^epoch 2, 2 copies wanted, a host moves on every 1h\n\d+ virtual nodes, hash /);
     expect(stdout).toMatch(/b1 +53% +1 +-\nb2 +47% +1 +east\n/);
   });
 

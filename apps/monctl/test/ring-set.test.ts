@@ -44,6 +44,24 @@ it("ring set changes the number of virtual nodes, which evens out the shares", a
   for (const wrong of ["0", "641", "1e2"]) expect((await set(wrong)).code).toBe(2);
 });
 
+it("ring set says that its change is queued, and ring abort that a queued change has begun", async () => {
+  let pending: typeof ring | undefined = { ...ring, epoch: 8n };
+  await using broker = await startBroker({
+    admin: {
+      getRing: () => ({ ring, pending }),
+      listMembers: () => ({}),
+      setRing: () => ({ isPending: true }),
+      abortHandOver: () => ({ epoch: 7n }),
+    },
+  });
+  const notesOf = async (...args: string[]) =>
+    (await runToEnd(["ring", ...args, "--broker", broker.url])).stderr;
+  expect(await notesOf("set", "--copies", "3", "--yes")).toContain("queued behind the one in progress");
+  expect(await notesOf("abort")).toContain("a change that was queued has now begun");
+  pending = undefined;
+  expect(await notesOf("abort")).toBe("");
+});
+
 it("cluster replace has a dead broker give its share up, and says how to go on", async () => {
   let state: MemberState = MemberState.DOWN;
   await using broker = await startBroker({

@@ -87,7 +87,7 @@ export function addRingSet(ring: Command, choose: Choose): void {
 async function setRing(context: Context, options: SetOptions): Promise<View> {
   const settings = settingsFrom(options);
   const { admin, call } = await context.broker();
-  const [{ ring, zoneQuorum }, { isStoreShared, members }] = [
+  const [{ ring, zoneQuorum, pending }, { isStoreShared, members }] = [
     await admin.getRing({}, call),
     await admin.listMembers({}, call),
   ];
@@ -142,7 +142,8 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
     },
     call,
   );
-  const progress = isOnlySwitch ? "the change has begun" : "data is being handed over";
+  const begun = isOnlySwitch ? "the change has begun" : "data is being handed over";
+  const progress = pending === undefined ? begun : "the change is queued behind the one in progress";
   const outcome = isPending ? `${progress}: monctl ring shows the progress` : "the change is in force";
   return { ...view, ...(isOnlySwitch && { table: () => "" }), notes: [outcome, ...caveats] };
 }

@@ -57,11 +57,15 @@ export function addRing(program: Command, choose: Choose): void {
         showOnce(context, async () => {
           const { admin, call } = await context.broker();
           const { epoch } = await admin.abortHandOver({}, call);
+          const { pending } = await admin.getRing({}, call);
+          const hasNext = pending !== undefined && pending.epoch > epoch;
           return {
             document: { epoch: jsonInteger(epoch) },
             rows: [{ epoch: jsonInteger(epoch) }],
             ids: [`${epoch}`],
-            notes: [],
+            notes: hasNext
+              ? ["a change that was queued has now begun: monctl ring abort cancels it too"]
+              : [],
             table: () => `cancelled; the ring that remains has epoch ${epoch}\n`,
           };
         }),
@@ -85,7 +89,7 @@ function ringView(response: GetRingResponse, stores: readonly StoreSize[]): View
       ? [formatNumber(size.series), formatBytes(size.bytes), formatBytes(size.freeBytes)]
       : sizeTitles.map(() => "-");
   };
-  const { shardByHost, shardBucketMs } = now.parameters;
+  const { shardByHost, shardBucketMs, vnodes, hash } = now.parameters;
   const stay = shardByHost
     ? "stays with its owners"
     : `moves on every ${formatDuration(Number(shardBucketMs))}`;
@@ -111,7 +115,8 @@ function ringView(response: GetRingResponse, stores: readonly StoreSize[]): View
         : [`may still hold data that they no longer own: ${printable(uncleared.join(", "))}`]),
     ],
     table: ({ headers, style }) =>
-      `epoch ${now.epoch}, ${now.parameters.replicationFactor} copies wanted, a host ${stay}\n\n` +
+      `epoch ${now.epoch}, ${now.parameters.replicationFactor} copies wanted, a host ${stay}\n` +
+      `${vnodes} virtual nodes, hash ${printable(hash)}\n\n` +
       formatTable(
         [
           { title: "BROKER" },
