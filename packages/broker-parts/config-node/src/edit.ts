@@ -35,6 +35,13 @@ export interface EditBase {
 /** Maximum keys in one edit. It exceeds the number of keys, including the weights and zones of the largest cluster. */
 const keysMax = 2_500;
 
+/** The keys that only give a new ring its first values, with what to do instead of changing them. */
+const fixedAtFormation = new Map([
+  ["cluster.virtualNodes", "change it with monctl ring set --virtual-nodes"],
+  ["cluster.shardBucketMs", "change the shard key with monctl ring set --shard-by"],
+  ["cluster.hash", "an existing cluster keeps its hash function"],
+]);
+
 /**
  * The content of the version that an edit makes, with each value in its shortest form.
  *
@@ -92,6 +99,8 @@ function clusterChange(key: string, text: string | undefined, base: EditBase): K
   const { settings, own } = base;
   // A node-local key may hold a secret, so it is refused before its value is parsed or shown.
   assertKey(brokerSchema, key);
+  const remedy = fixedAtFormation.get(key);
+  if (remedy !== undefined) throw new Error(`${key} is read only when a cluster is formed: ${remedy}`);
   if (homeOf(key) === "node") throw new Error(`${key} is each broker's own: ${whereToChange(key, base)}`);
   const after = text === undefined ? undefined : shortestForm(brokerSchema, key, text);
   if (after === settings[key]) return undefined;

@@ -103,6 +103,7 @@ it("refuses what cannot be set, with a line for each key, and never repeats a se
     "limits.labelsMax": "0",
     "store.redis.password": "hunter2",
     "cluster.copies": "3",
+    "cluster.virtualNodes": "600",
   };
   const { rawMessage } = await broker.set({ ...wrong, "query.timeoutMs": "1s" }).catch((error) => error);
   expect(rawMessage.split("\n")).toEqual([
@@ -110,6 +111,7 @@ it("refuses what cannot be set, with a line for each key, and never repeats a se
     "limits.labelsMax: expected an integer from 1 to 256, got 0 (cluster)",
     `store.redis.password is each broker's own: change it in ${join(temp.path, "mon.yaml")} and restart the broker`,
     "cluster.copies is for clusters, and this broker is in none",
+    "cluster.virtualNodes is read only when a cluster is formed: change it with monctl ring set --virtual-nodes",
   ]);
   await expect(broker.set({ "scaling.minBrokers": "20" })).rejects.toThrow("one: scaling.");
   await expect(broker.set({ "query.timeoutMs": "1s" }, { comment: "x".repeat(501) })).rejects.toThrow(
