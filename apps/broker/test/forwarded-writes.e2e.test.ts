@@ -55,7 +55,7 @@ it.each(["embedded stores", "a shared Redis"])(
     await vi.waitFor(async () => {
       expect(await post(a, tooNew)).toEqual([
         400,
-        expect.stringMatching(/^600 samples rejected: all of web-/),
+        expect.stringMatching(/^600 samples rejected: samples of web-/),
       ]);
     }, waiting);
 

@@ -43,7 +43,7 @@ function problemsOf({ rejected: count, examples }: Tally, noun: string): string[
   const reasons = Array.from(
     Map.groupBy(examples, ({ message }) => message),
     ([message, same]) =>
-      `${[...new Set(same.map(({ hostId, name }) => `${name || "all"} of ${hostId}`))].join(", ")}: ${message}`,
+      `${[...new Set(same.map(({ hostId, name }) => `${name || "samples"} of ${hostId}`))].join(", ")}: ${message}`,
   );
   return [`${count} ${noun}${count === 1 ? "" : "s"} rejected: ${reasons.join("; ")}${more}`];
 }
