@@ -97,7 +97,10 @@ async function startCluster(now: () => number) {
     members,
     restart,
     handOff,
-    coordinator: new Coordinator({ ...shared, isLive: (id) => id !== state.absentId }, { gatherMs: 0 }),
+    coordinator: new Coordinator(
+      { ...shared, clusterTimeMs: now, isLive: (id) => id !== state.absentId },
+      { gatherMs: 0 },
+    ),
     catalogue: new UnionCatalogue({ book, clock, peers: (id) => new CatalogueServer(memberOf(id)) }),
     reader: new UnionReader(shared),
   };

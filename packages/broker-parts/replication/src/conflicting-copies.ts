@@ -23,7 +23,7 @@ export function judgeConflicts(ofCopies: readonly (readonly ValueConflict[])[]):
 
 /** Adds conflicts that were found earlier to the result of writing the fragment with the stored values instead. */
 export function withConflicts(fate: WriteFate, earlier: readonly ValueConflict[] | undefined): WriteFate {
-  if (fate.status !== "stored" || earlier === undefined) return fate;
+  if (fate.status !== "stored" || !earlier?.length) return fate;
   const byPlace = new Map([...(fate.conflicts ?? []), ...earlier].map((each) => [placeOf(each), each]));
   return { ...fate, conflicts: [...byPlace.values()] };
 }

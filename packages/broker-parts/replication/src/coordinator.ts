@@ -2,7 +2,7 @@ import { type Clock, sleep } from "@mon/base/internal";
 import type { Fragment, WriteFate } from "@mon/store";
 import { payloadBytesOf, type ValueConflict, withStoredValues } from "@mon/store/internal";
 import { callWithin } from "./call.ts";
-import { withConflicts } from "./conflicting-copies.ts";
+import { judgeConflicts, withConflicts } from "./conflicting-copies.ts";
 import { ReplicationError } from "./errors.ts";
 import { formerOwnerOf } from "./former-owner.ts";
 import { FullMembers } from "./full-members.ts";
@@ -27,6 +27,8 @@ export interface CoordinatorDeps {
   /** Called when a member has not replied in time. */
   readonly timedOut?: ((nodeId: string) => void) | undefined;
   readonly clock: Clock;
+  /** The cluster's time, in milliseconds since the Unix epoch. */
+  readonly clusterTimeMs: () => number;
   /** Waits for further writes to the same member, which then share one message. By default only for one microtask. */
   readonly gather?: () => Promise<void>;
   /** Called for a fragment that is written with too few copies, because too few members are live. */
@@ -116,24 +118,38 @@ export class Coordinator {
     if (this.#deps.book.rings.change === undefined) return await this.#write(fragments, forwardedEpochs);
     const conflicts = await this.#askFormerOwners(fragments, forwardedEpochs);
     const corrected = fragments.map((fragment, at) =>
-      conflicts[at] === undefined
-        ? fragment
-        : { ...withStoredValues(fragment, conflicts[at]), conflictCheck: fragment.conflictCheck },
+      conflicts[at]?.length
+        ? { ...withStoredValues(fragment, conflicts[at]), conflictCheck: fragment.conflictCheck }
+        : fragment,
     );
     const fates = await this.#write(corrected, forwardedEpochs);
+    const overruled: number[] = [];
+    for (const [at, fate] of fates.entries()) {
+      if (conflicts[at] === undefined || fate.status !== "stored" || fate.conflicts === undefined) continue;
+      // The former owner has all values of the corrected fragment, so it counts as a copy that has kept none out.
+      const judged = judgeConflicts([[], fate.conflicts]);
+      fates[at] = { ...fate, conflicts: judged.conflicts };
+      if (judged.isOverruled) overruled.push(at);
+    }
+    if (overruled.length > 0) await this.#writeUnchecked(corrected, forwardedEpochs, overruled, fates);
     return fates.map((fate, at) => withConflicts(fate, conflicts[at]));
   }
 
-  /** Writes fragments to their {@link formerOwnerOf | former owners}. @returns for each fragment, the values that this owner has kept out */
+  /**
+   * Writes fragments to their {@link formerOwnerOf | former owners}.
+   *
+   * @returns for each fragment, the values that this owner has kept out; undefined if no former owner has stored it
+   */
   async #askFormerOwners(
     fragments: readonly Fragment[],
     forwardedEpochs: readonly (number | undefined)[],
   ): Promise<readonly (readonly ValueConflict[] | undefined)[]> {
-    const { book, isLive, isOverdue } = this.#deps;
+    const { book, clusterTimeMs, isLive, isOverdue } = this.#deps;
+    const nowMs = clusterTimeMs();
     const isFit = (nodeId: string): boolean => isLive(nodeId) && isOverdue?.(nodeId) !== true;
     const byTarget = new Map<string, Part[]>();
     const tallies = fragments.map((fragment, at) => {
-      const nodeId = formerOwnerOf(fragment, book, isFit);
+      const nodeId = formerOwnerOf(fragment, book, isFit, nowMs);
       if (nodeId === undefined || this.#isVoid(forwardedEpochs[at])) return undefined;
       const tally = new Tally([{ nodeIds: [nodeId], quorum: 1 }]);
       addPart(byTarget, [nodeId], { fragment, tally });
@@ -142,7 +158,7 @@ export class Coordinator {
     await Promise.all(Array.from(byTarget, ([id, parts]) => this.#send(id, book.epoch, parts, new Set())));
     return tallies.map((tally) => {
       const fate = tally?.fate;
-      return fate?.status === "stored" ? fate.conflicts : undefined;
+      return fate?.status === "stored" ? (fate.conflicts ?? []) : undefined;
     });
   }
 
@@ -153,7 +169,7 @@ export class Coordinator {
   async #write(
     fragments: readonly Fragment[],
     forwardedEpochs: readonly (number | undefined)[],
-  ): Promise<readonly WriteFate[]> {
+  ): Promise<WriteFate[]> {
     const results: WriteFate[] = [];
     const absent = new Set<string>();
     const overruled: number[] = [];

@@ -4,11 +4,11 @@ import { Topology } from "../src/topology.ts";
 import { atMs, Bench, changing, report, ringsOf } from "./support.ts";
 
 const before = ringsOf("abc", 1, 2);
-const pending = changing(before, "abcdef", { undrained: [], sinceMs: atMs + 1_000 });
+const pending = changing(before, "abcdef", { undrained: [], sinceMs: atMs - 5_000 });
 const { inForce, forWrites } = new Topology(pending);
 
-/** A cluster in which the current owners of a host have the value 5, and `staying` of them remain its owners. */
-function changingCluster(staying: number) {
+/** A cluster in which the current or the next owners of a host have the value 5, and `staying` of them remain its owners. */
+function changingCluster(staying: number, holders: "former" | "next" = "former") {
   const hostId = Array.from({ length: 99 }, (_, i) => `web-${i}`).find(
     (id) =>
       inForce.owners(id, atMs).filter((each) => forWrites.owners(id, atMs).includes(each)).length === staying,
@@ -20,7 +20,8 @@ function changingCluster(staying: number) {
     bench.instead.set(nodeId, {
       write: async ({ epoch, fragments: [sent] }) => {
         const { value } = [...decodeSamples(sent!.bytes)][0]!;
-        const isKeptOut = former.includes(nodeId) && sent!.conflictCheck !== undefined && value !== 5;
+        const isKeptOut =
+          { former, next }[holders].includes(nodeId) && sent!.conflictCheck !== undefined && value !== 5;
         if (!isKeptOut) stored.push(`${nodeId} ${value}`);
         const found = isKeptOut ? { conflicts: [{ index: 0, row: 0, value, storedValue: 5 }] } : {};
         return {
@@ -53,8 +54,20 @@ it("the other former owner compares the value if the first is down, and a repeat
   expect(await write(5)).toEqual({ status: "stored", durability: "fsync", copies: 2 });
 });
 
+it("a second value for a time in the future is rejected, because the first may be from before the change", async () => {
+  expect(await changingCluster(0).write(9, { timestampMs: atMs + 60_000 })).toHaveProperty("conflicts");
+});
+
+it("a value that only the new owners refuse is reported as rejected only if no query will return it", async () => {
+  const { former, next, stored, write } = changingCluster(0, "next");
+  expect(await write(3)).toMatchObject({ conflicts: [{ value: 3, storedValue: 5 }] });
+  expect(stored.splice(0)).toEqual([`${former[0]} 3`]);
+  expect(await write(9)).toEqual({ status: "stored", durability: "fsync", copies: 2 });
+  expect(stored.toSorted()).toEqual([former[0], ...next].map((nodeId) => `${nodeId} 9`).sort());
+});
+
 it.each([
-  ["is newer than the change", { timestampMs: atMs + 11_001 }],
+  ["is newer than the change", { timestampMs: atMs + 5_001 }],
   ["asks for no comparison", { conflictCheck: undefined }],
 ])("a fragment that %s goes only to its new owners", async (_, changes) => {
   const { next, stored, write } = changingCluster(0);

@@ -112,13 +112,14 @@ export class Bench {
       const peers = (to: string): Peer & ReadPeer => this.#peer(nodeId, to);
       const isLive = (to: string): boolean => !this.suspects.has(to);
       const isOverdue = (to: string): boolean => this.overdue.has(to);
+      const clusterTimeMs = (): number => atMs + this.loop.now;
       const throttle = new TokenBucket(options.bytesPerSecond ?? 1e9, clock.now());
       this.brokers.set(nodeId, {
         clock,
         store,
         book,
         server,
-        coordinator: new Coordinator({ book, peers, isLive, isOverdue, clock }, options),
+        coordinator: new Coordinator({ book, peers, isLive, isOverdue, clock, clusterTimeMs }, options),
         reader: new UnionReader({ book, peers, clock }),
         copier: new Copier({ store, book, peers, clock, throttle }, { batchBytesMax: 100 }),
         proposed: [],

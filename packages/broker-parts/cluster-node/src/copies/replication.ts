@@ -226,6 +226,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         isLive: takesReports,
         gather: nextTurn,
         clock,
+        clusterTimeMs: deps.knownNow,
         isOverdue: (id) => isAvoided(cluster.peers, id),
         timedOut: this.#timedOut,
         underReplicated: (fragment) => this.#upkeep.noteMissingCopies(fragment),

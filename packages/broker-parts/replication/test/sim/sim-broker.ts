@@ -78,7 +78,10 @@ export class SimBroker {
     this.server = server;
     const isLive = (to: string): boolean => world.isLive(nodeId, to);
     const underReplicated = (fragment: Fragment): void => this.underReplicated.note(fragment);
-    this.coordinator = new Coordinator({ book, peers, isLive, clock, underReplicated }, { timeoutMs: 500 });
+    this.coordinator = new Coordinator(
+      { book, peers, isLive, clock, clusterTimeMs, underReplicated },
+      { timeoutMs: 500 },
+    );
     const equalCopies = { nodeId, beforeMs: clusterTimeMs };
     this.reader = new UnionReader({ book, peers, clock, lostData }, { timeoutMs: 500, equalCopies });
     this.queries = new SimQueries({
