@@ -6,6 +6,7 @@ import { contentIdOf, contentKey, Sum64, sumOf } from "./content.ts";
 import { ReplicationError } from "./errors.ts";
 import { OwnPart } from "./own-part.ts";
 import type { GivenPart, NamedPart, Peer, PeerReply, PeersById, PulledPart, Receipt } from "./peer.ts";
+import type { ReadPart } from "./read-parts.ts";
 import { type ReplicaStore, readablePart } from "./replica-store.ts";
 import type { RingView } from "./ring-view.ts";
 
@@ -73,6 +74,13 @@ export class Copier {
     return parts;
   }
 
+  /** Reads all local pieces of a partition, which {@link give} may send under this epoch. */
+  read(partition: Partition, { epoch, signal }: CopyOptions): AsyncIterable<Piece> {
+    signal?.throwIfAborted();
+    this.#assertSameDeletes(epoch);
+    return this.#deps.store.pieces(partition);
+  }
+
   /**
    * Fetches the pieces that a source has and this broker lacks. Yields after each message.
    *
@@ -120,12 +128,12 @@ export class Copier {
    */
   async give(
     target: string,
-    parts: readonly NamedPart[],
+    parts: readonly ReadPart[],
     known: readonly Receipt[],
     options: CopyOptions,
-  ): Promise<Map<NamedPart, Error>> {
+  ): Promise<Map<ReadPart, Error>> {
     const { epoch, signal } = options;
-    const failures = new Map<NamedPart, Error>();
+    const failures = new Map<ReadPart, Error>();
     const acknowledged = new Map(parts.map(({ partition }) => [partition, new Sum64()]));
     for (const [i, { partition }] of parts.entries()) addReceipt(acknowledged.get(partition)!, known[i]!);
     this.#assertSameDeletes(epoch);
@@ -183,14 +191,14 @@ export class Copier {
   }
 
   /**
-   * Reads the local pieces that receipts name as lacking, in batches of one message each.
+   * Yields the local pieces that receipts name as lacking, in batches of one message each.
    *
    * @param failures - receives the parts that cannot be read
    */
   async *#batches(
-    parts: readonly NamedPart[],
+    parts: readonly ReadPart[],
     receipts: readonly Receipt[],
-    failures: Map<NamedPart, Error>,
+    failures: Map<ReadPart, Error>,
   ): AsyncGenerator<readonly GivenPart[]> {
     let batch: { readonly partition: Partition; readonly pieces: Piece[] }[] = [];
     let bytes = 0;
@@ -200,7 +208,7 @@ export class Copier {
       if (lacking.length === 0) continue;
       const wanted = new Set(lacking.map(contentKey));
       try {
-        for await (const piece of this.#deps.store.pieces(partition, lacking)) {
+        for await (const piece of part.pieces ?? this.#deps.store.pieces(partition, lacking)) {
           if (!wanted.has(contentKey(piece))) continue;
           if (batch.at(-1)?.partition !== partition) batch.push({ partition, pieces: [] });
           batch.at(-1)!.pieces.push(piece);

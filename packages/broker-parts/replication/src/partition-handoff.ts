@@ -1,13 +1,13 @@
 import { type Clock, sleep } from "@mon/base/internal";
-import { type Partition, StoreError } from "@mon/store";
+import { blockMs, type Partition, StoreError } from "@mon/store";
 import { atOnce } from "./at-once.ts";
-import type { Copier } from "./copier.ts";
+import type { Copier, CopyOptions } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import { ForeignPartitions } from "./foreign-partitions.ts";
 import type { Propose } from "./hand-over.ts";
-import { OwnPart } from "./own-part.ts";
-import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
+import { inCopyOrder } from "./partition-groups.ts";
 import type { NamedPart } from "./peer.ts";
+import { type ReadPart, readParts } from "./read-parts.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 import { retentionOf } from "./retention.ts";
@@ -45,8 +45,8 @@ export interface PartitionHandoffOptions {
   readonly partitionsMax?: number;
   /** Maximum partitions that are offered to an owner in one request, or removed together. Default 64. */
   readonly groupMax?: number;
-  /** Groups of partitions that are offered concurrently. Default 2. */
-  readonly groupsAtOnce?: number;
+  /** Owners that get partitions concurrently. Default 2. */
+  readonly ownersAtOnce?: number;
 }
 
 /** What a sweep did. */
@@ -62,10 +62,18 @@ export interface SweepResult {
 }
 
 const reasonsMax = 10;
+/** A substitute's data is usually handed off within this time, even under overload. */
+const recentMs = 900_000;
 /** A sweep stops sending while this many pieces wait for their removal. The name of each takes about 100 bytes. */
 const waitingPiecesMax = 50_000;
 
 type Totals = { -readonly [Key in keyof Omit<SweepResult, "reasons">]: number } & { reasons: string[] };
+
+interface Offer extends CopyOptions {
+  readonly isUnique: (part: ReadPart) => boolean;
+  /** Called with the reason why partitions must stay here. @throws an error that is neither the store's nor a peer's */
+  readonly keep: (error: unknown, ...partitions: Partition[]) => void;
+}
 
 /** Parts that all owners have acknowledged, and the end of their grace period. */
 interface Delivery {
@@ -88,7 +96,7 @@ export class PartitionHandoff {
   readonly #graceMs: number;
   readonly #partitionsMax: number;
   readonly #groupMax: number;
-  readonly #groupsAtOnce: number;
+  readonly #ownersAtOnce: number;
   #running: Promise<SweepResult> | undefined;
 
   constructor(deps: PartitionHandoffDeps, options: PartitionHandoffOptions = {}) {
@@ -97,7 +105,7 @@ export class PartitionHandoff {
     this.#graceMs = options.graceMs ?? 10_000;
     this.#partitionsMax = options.partitionsMax ?? 1_000;
     this.#groupMax = options.groupMax ?? 64;
-    this.#groupsAtOnce = options.groupsAtOnce ?? 2;
+    this.#ownersAtOnce = options.ownersAtOnce ?? 2;
   }
 
   /**
@@ -190,7 +198,13 @@ export class PartitionHandoff {
     total: Totals,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<readonly Partition[]> {
-    const { clock, breathe, isHeard = () => true } = this.#deps;
+    const { book, clock, clusterTimeMs, breathe, isHeard = () => true } = this.#deps;
+    // Without a ring change, these are a substitute's. Its chunks have other samples of a recent block than those of the owners, for whom
+    // making their own to compare them costs more than storing these.
+    const isUnique = ({ hasChunks, partition }: ReadPart): boolean =>
+      hasChunks &&
+      book.rings.past.length === 0 &&
+      partition.blockStartMs + blockMs + recentMs > clusterTimeMs();
     const waiting: Delivery[] = [];
     const mustRemove = (): boolean =>
       waiting.length > 0 &&
@@ -210,6 +224,7 @@ export class PartitionHandoff {
         topology,
         total,
         signal,
+        isUnique,
       );
       yield kept;
       const pieces = verified.reduce((sum, { ids }) => sum + ids.length, 0);
@@ -245,55 +260,53 @@ export class PartitionHandoff {
     return kept;
   }
 
+  /** @param isUnique - whether the owners cannot have the chunks of a part, which is then sent without asking for them */
   async #verifyAll(
     partitions: readonly Partition[],
     topology: Topology,
     total: { reasons: string[] },
     signal: AbortSignal | undefined,
+    isUnique: (part: ReadPart) => boolean = () => false,
   ): Promise<{ verified: NamedPart[]; kept: Partition[] }> {
-    const verified: NamedPart[] = [];
-    const kept: Partition[] = [];
-    const keep = (error: unknown, ...those: Partition[]): void => {
+    const { nodeId, copier } = this.#deps;
+    const named: NamedPart[] = [];
+    const kept = new Set<Partition>();
+    const keep: Offer["keep"] = (error, ...those) => {
       if (!(error instanceof ReplicationError || error instanceof StoreError)) throw error;
       noteReason(total, error.message);
-      kept.push(...those);
+      for (const partition of those) kept.add(partition);
     };
-    const ownersOf = ({ hostId, blockStartMs }: Partition) =>
-      topology.inForce.owners(hostId, blockStartMs).filter((id) => id !== this.#deps.nodeId);
-    const groups = groupPartitions(partitions, ownersOf, this.#groupMax);
-    await atOnce(this.#groupsAtOnce, groups, async ({ nodeIds: owners, partitions: group }) => {
-      let parts: NamedPart[] = [];
-      for (const partition of group) {
-        try {
-          const { ids } = await OwnPart.of(partition, this.#deps.store.pieces(partition));
-          parts.push({ partition, ids });
-        } catch (error) {
-          keep(error, partition);
+    const offer: Offer = { epoch: topology.epoch, signal, isUnique, keep };
+    for await (const parts of readParts((one) => copier.read(one, offer), partitions, keep)) {
+      const byOwner = new Map<string, ReadPart[]>();
+      for (const part of parts) {
+        const { partition, ids } = part;
+        named.push({ partition, ids });
+        for (const owner of topology.inForce.owners(partition.hostId, partition.blockStartMs)) {
+          if (owner === nodeId) continue;
+          if (byOwner.get(owner)?.push(part) === undefined) byOwner.set(owner, [part]);
         }
       }
-      for (const owner of owners) parts = await this.#offerTo(owner, parts, topology.epoch, keep, signal);
-      verified.push(...parts);
-    });
-    return { verified, kept };
+      await atOnce(this.#ownersAtOnce, byOwner, async ([owner, owned]) => {
+        for (let at = 0; at < owned.length; at += this.#groupMax)
+          await this.#offerTo(owner, owned.slice(at, at + this.#groupMax), offer);
+      });
+    }
+    return { verified: named.filter(({ partition }) => !kept.has(partition)), kept: [...kept] };
   }
 
-  /** Sends an owner what it lacks. @returns the parts that it has acknowledged */
-  async #offerTo(
-    owner: string,
-    parts: readonly NamedPart[],
-    epoch: number,
-    keep: (error: unknown, ...partitions: Partition[]) => void,
-    signal: AbortSignal | undefined,
-  ): Promise<NamedPart[]> {
+  /** Sends an owner what it lacks. */
+  async #offerTo(owner: string, parts: readonly ReadPart[], offer: Offer): Promise<void> {
     const { copier } = this.#deps;
+    const { isUnique, keep } = offer;
+    const [asked, unique] = [parts.filter((part) => !isUnique(part)), parts.filter(isUnique)];
     try {
-      const receipts = await copier.receipts(owner, parts, { epoch, signal });
-      const failures = await copier.give(owner, parts, receipts, { epoch, signal });
+      const receipts = await copier.receipts(owner, asked, offer);
+      for (const { ids } of unique) receipts.push({ held: 0, sumHigh: 0, sumLow: 0, lacking: ids });
+      const failures = await copier.give(owner, [...asked, ...unique], receipts, offer);
       for (const [{ partition }, error] of failures) keep(error, partition);
-      return parts.filter((part) => !failures.has(part));
     } catch (error) {
       keep(error, ...parts.map(({ partition }) => partition));
-      return [];
     }
   }
 }

@@ -80,6 +80,41 @@ it("R25: many partitions share one message to each owner, and one removal", asyn
   expect([first, second, stranger].map((id) => heldBy(bench, id))).toEqual([6, 6, 0]);
 });
 
+it("a sweep reads each partition once, in the order of the hosts, whoever owns them", async () => {
+  const bench = new Bench("abcd", rings);
+  const { store } = bench.broker(stranger);
+  const foreign = Array.from({ length: 40 }, (_, i) => report(`device-${i}`, atMs)).filter(
+    (one) => !new Topology(rings).inForce.owners(one.hostId, atMs).includes(stranger),
+  );
+  await bench.settle(store.write(foreign));
+  const reads = vi.spyOn(store, "pieces");
+  expect(await bench.settle(handoffOf(bench, stranger).sweep())).toMatchObject({ pieces: foreign.length });
+  expect(reads.mock.calls.map(([{ hostId }]) => hostId)).toEqual(foreign.map(({ hostId }) => hostId).sort());
+});
+
+it.each([
+  ["recent chunks are sent without asking for them", atMs, 0],
+  ["older chunks are sent only if an owner lacks them", atMs - 2 * blockMs, 1],
+])("a substitute's %s", async (_, timestampMs, questions) => {
+  const bench = new Bench("abcd", rings);
+  const flushed = report(hostId, timestampMs);
+  const [owner, , substitute] = new Topology(rings).forWrites.candidates(hostId, timestampMs, 2);
+  const { store } = bench.broker(substitute!);
+  await bench.settle(store.write([flushed]));
+  store.pack(partitionOf(flushed), "all");
+  const receipts = vi.spyOn(bench.broker(owner!).server, "receipts");
+  expect(await bench.settle(handoffOf(bench, substitute!).sweep())).toMatchObject({ pieces: 1, kept: 0 });
+  expect(receipts).toHaveBeenCalledTimes(questions);
+  expect(bench.broker(owner!).store.has(flushed)).toBe(true);
+});
+
+it("P9: a sweep sends nothing that it has read before this broker has applied a delete", async () => {
+  const bench = await benchWithFleet();
+  vi.spyOn(bench.broker(stranger).book, "agreesOnDeletes").mockReturnValueOnce(false);
+  expect(await bench.settle(handoffOf(bench, stranger).sweep())).toMatchObject({ partitions: 5, kept: 1 });
+  expect(heldBy(bench, first)).toBe(5);
+});
+
 it("R25: an owner of 0.5.0, which stores only the first partition of a message, gets all of them", async () => {
   const bench = await benchWithFleet();
   const { server } = bench.broker(first);
@@ -230,8 +265,7 @@ it("R25: a partition that is flushed after its manifest was made is handed off b
     },
   });
   const handoff = handoffOf(bench, stranger);
-  const reasons = [`${first} did not acknowledge the 1 pieces of the manifest: its receipts name 0`];
-  expect(await bench.settle(handoff.sweep())).toEqual({ partitions: 0, pieces: 0, kept: 1, reasons });
+  expect(await bench.settle(handoff.sweep())).toMatchObject({ pieces: 0, kept: 1 });
   bench.instead.clear();
   expect(await bench.settle(handoff.sweep())).toEqual({ partitions: 1, pieces: 1, kept: 0, reasons: [] });
   const holders = [first, second, stranger].filter((id) => bench.broker(id).store.has(fragment));

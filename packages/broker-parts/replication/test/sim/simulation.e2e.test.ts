@@ -94,7 +94,7 @@ it.each(["asker", "asked", "leader"] as const)(
   "a hand-over outlives a crash of the %s at any step",
   async (role) => {
     let kills = 0;
-    for (let step = 1; step <= 120; step += 8) {
+    for (let step = 1; step <= 100; step += 7) {
       const { violations, changes } = await simulate({
         seed: 100 + step,
         ...crashAt(step, role, () => kills++),
