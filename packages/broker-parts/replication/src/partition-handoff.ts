@@ -199,8 +199,8 @@ export class PartitionHandoff {
     signal: AbortSignal | undefined,
   ): AsyncGenerator<readonly Partition[]> {
     const { book, clock, clusterTimeMs, breathe, isHeard = () => true } = this.#deps;
-    // Without a ring change, these are a substitute's. Its chunks have other samples of a recent block than those of the owners, for whom
-    // making their own to compare them costs more than storing these.
+    // Without a past ring, this broker holds these partitions as a substitute. It has only a part of a recent block, so its chunks
+    // rarely match those of an owner. Asking would make the owner export its own partition for nothing.
     const isUnique = ({ hasChunks, partition }: ReadPart): boolean =>
       hasChunks &&
       book.rings.past.length === 0 &&
@@ -260,7 +260,7 @@ export class PartitionHandoff {
     return kept;
   }
 
-  /** @param isUnique - whether the owners cannot have the chunks of a part, which is then sent without asking for them */
+  /** @param isUnique - whether the owners are unlikely to have the chunks of a part, which is then sent without asking */
   async #verifyAll(
     partitions: readonly Partition[],
     topology: Topology,

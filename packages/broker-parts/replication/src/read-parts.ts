@@ -15,7 +15,7 @@ const keptBytesMax = 4 * 1024 * 1024;
 
 /**
  * Reads partitions in the order given, and yields them in batches that have their pieces in memory. A store that is sorted by series
- * searches all of its indexes for each few neighbouring hosts, so reading them again in the order of their owners costs many times as much.
+ * searches all of its indexes for every few neighbouring hosts, so a second read for each owner would repeat those searches.
  *
  * @param onError - called for a partition that cannot be read, which is left out
  */

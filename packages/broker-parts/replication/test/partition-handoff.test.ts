@@ -80,7 +80,7 @@ it("R25: many partitions share one message to each owner, and one removal", asyn
   expect([first, second, stranger].map((id) => heldBy(bench, id))).toEqual([6, 6, 0]);
 });
 
-it("a sweep reads each partition once, in the order of the hosts, whoever owns them", async () => {
+it("a sweep reads each partition once, in host order, regardless of its owners", async () => {
   const bench = new Bench("abcd", rings);
   const { store } = bench.broker(stranger);
   const foreign = Array.from({ length: 40 }, (_, i) => report(`device-${i}`, atMs)).filter(
