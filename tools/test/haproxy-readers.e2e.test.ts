@@ -48,9 +48,13 @@ test.runIf(haproxy !== undefined)(
       }, waiting);
 
     await expectBroker(/mon-[23]/);
-    const toReader = connect(grpcPort!, "127.0.0.1").on("error", () => {});
-    toReader.write("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    await once(toReader, "data");
+    // HAProxy closes a connection without a response if its check of that broker has just failed.
+    const toReader = await vi.waitFor(async () => {
+      const socket = connect(grpcPort!, "127.0.0.1").on("error", () => {});
+      socket.write("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
+      await once(socket, "data", { signal: AbortSignal.timeout(10_000) });
+      return socket;
+    }, waiting);
 
     readyPaths[0] = ["/readyz", "/readyz/read"];
     await expectBroker(/mon-1/);

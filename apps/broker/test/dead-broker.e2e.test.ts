@@ -5,6 +5,7 @@ import { BrokerCluster } from "./support/broker-cluster.ts";
 import { monctl } from "./support/monctl.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const startMs = Date.now() - 3 * 3_600_000;
 const reports = Array.from({ length: 60 }, (_, i) => ({
   hostId: `web-${i % 6}`,
@@ -63,7 +64,7 @@ it("what a dead broker held is copied again from the others, by itself (P3)", as
   await cluster.settled(["a", "b", "c", "d"]);
 });
 
-it.runIf(process.env.MON_TEST === "full")(
+it.runIf(isFull)(
   "a broker that was replaced while it did not answer joins again without a restart (P3)",
   async () => {
     await using cluster = await BrokerCluster.start(["a", "b", "c"], ["--set", "cluster.replaceAfterMs=1s"]);
@@ -79,26 +80,29 @@ it.runIf(process.env.MON_TEST === "full")(
   },
 );
 
-it("each of two brokers goes on alone, and gives the other what it has missed (P3)", async () => {
-  await using cluster = await BrokerCluster.start(["a", "b"]);
-  await cluster.settled(["a", "b"]);
-  const [before, during] = [reports.slice(0, 30), reports.slice(30)];
-  expect(await push(cluster, "a", before)).toMatchObject({ copies: 2 });
-  // Without "a", the only voter, nothing can be committed, but reports are still accepted.
-  await cluster.broker("a").kill();
-  await vi.waitFor(
-    async () => expect(await push(cluster, "b", during)).toMatchObject({ copies: 1 }),
-    waiting,
-  );
-  const alone = await readBy(cluster, "b");
-  expect(alone.values).toEqual(written);
-  expect(absentIn(alone)).toEqual(new Set(["a"]));
-  const areCopied = cluster.broker("b").logged("made copies that were missing");
-  await cluster.restart("a");
-  await areCopied;
-  await cluster.broker("b").kill();
-  await vi.waitFor(async () => expect((await readBy(cluster, "a")).values).toEqual(written), waiting);
-});
+it.runIf(isFull)(
+  "each of two brokers goes on alone, and gives the other what it has missed (P3)",
+  async () => {
+    await using cluster = await BrokerCluster.start(["a", "b"]);
+    await cluster.settled(["a", "b"]);
+    const [before, during] = [reports.slice(0, 30), reports.slice(30)];
+    expect(await push(cluster, "a", before)).toMatchObject({ copies: 2 });
+    // Without "a", the only voter, nothing can be committed, but reports are still accepted.
+    await cluster.broker("a").kill();
+    await vi.waitFor(
+      async () => expect(await push(cluster, "b", during)).toMatchObject({ copies: 1 }),
+      waiting,
+    );
+    const alone = await readBy(cluster, "b");
+    expect(alone.values).toEqual(written);
+    expect(absentIn(alone)).toEqual(new Set(["a"]));
+    const areCopied = cluster.broker("b").logged("made copies that were missing");
+    await cluster.restart("a");
+    await areCopied;
+    await cluster.broker("b").kill();
+    await vi.waitFor(async () => expect((await readBy(cluster, "a")).values).toEqual(written), waiting);
+  },
+);
 
 it("where there is one copy, what a dead broker has is missing until it is back (P5)", async () => {
   await using cluster = await BrokerCluster.start(["a", "b"], ["--set", "cluster.copies=1"]);
@@ -116,7 +120,7 @@ it("where there is one copy, what a dead broker has is missing until it is back 
   );
 });
 
-it.runIf(process.env.MON_TEST === "full")(
+it.runIf(isFull)(
   "with one copy, the data of a lost broker is restored from its backup (P5)",
   {
     timeout: 600_000,
@@ -162,7 +166,7 @@ it.runIf(process.env.MON_TEST === "full")(
   },
 );
 
-it("the loss of a broker that has acknowledged samples alone is recorded (P5)", async () => {
+it.runIf(isFull)("the loss of a broker that has acknowledged samples alone is recorded (P5)", async () => {
   await using cluster = await BrokerCluster.start(["a", "b"]);
   await cluster.settled(["a", "b"]);
   await cluster.broker("a").kill();

@@ -9,6 +9,7 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { writeBody } from "../../../tools/harness/write-body.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const minuteMs = 60_000;
 const endMs = Math.floor(Date.now() / minuteMs) * minuteMs - 10 * minuteMs;
 const ids = ["a", "b", "c"];
@@ -101,7 +102,7 @@ async function divisionsOf({ httpUrl }: BrokerProcess): Promise<number> {
   });
 }
 
-describe.each(["embedded", "redis"])("three brokers with the store %s", (store) => {
+describe.each(isFull ? ["embedded", "redis"] : ["embedded"])("three brokers with the store %s", (store) => {
   let alone: BrokerProcess;
   let cluster: BrokerCluster;
 
@@ -179,7 +180,7 @@ describe.each(["embedded", "redis"])("three brokers with the store %s", (store) 
     await expectEqualResults("b");
   });
 
-  it.runIf(store === "embedded" && process.env.MON_TEST === "full")(
+  it.runIf(store === "embedded" && isFull)(
     "list, count and read many series as a standalone broker does, also while one is dead",
     async () => {
       const podsOf = (first: number, count: number) =>

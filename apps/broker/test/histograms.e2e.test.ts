@@ -23,6 +23,7 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { monctl } from "./support/monctl.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const timeout = 300_000;
 const minuteMs = 60_000;
 const nowMs = Date.now() - 1_000;
@@ -89,7 +90,7 @@ async function ask(url: string, query: string, atMs = nowMs) {
   return data.result;
 }
 
-describe.each(["embedded", "packed", "plain", "cluster"])(
+describe.each(isFull ? ["embedded", "packed", "plain", "cluster"] : ["packed", "cluster"])(
   "native histograms in the store: %s",
   { timeout },
   (store) => {
@@ -161,7 +162,7 @@ describe.each(["embedded", "packed", "plain", "cluster"])(
           ({ series }) => series,
         ),
       ).toEqual([]);
-      expect(await (await fetch(`${httpUrl}/federate?match[]=latency`)).text()).toMatch(
+      expect(await (await fetch(`${httpUrl}/federate?match[]=latency&max_lookback=1h`)).text()).toMatch(
         /^# Native histograms of latency.*\n$/,
       );
       expect(await monctl(reader, "query", "latency", "--latest")).toMatch(/web-1.*p95/);

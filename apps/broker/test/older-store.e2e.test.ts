@@ -11,6 +11,7 @@ import { BrokerCluster } from "./support/broker-cluster.ts";
 import { acceptLosses } from "./support/losses.ts";
 import { reportOf } from "./support/reports.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const ids = ["a", "b", "c"];
 const replaced = expect.stringContaining("the store directory was deleted or replaced");
 const complete = {
@@ -40,39 +41,42 @@ async function snapshot(directory: string): Promise<() => Promise<void>> {
   };
 }
 
-it("a member that returns with a snapshot of its running machine says so until it is repaired (P5)", async () => {
-  await using cluster = await BrokerCluster.start(ids);
-  await cluster.settled(ids);
-  await cluster.cleared("a");
-  const [a, b] = [cluster.broker("a"), cluster.broker("b")];
-  const damage = async () => (await cluster.broker("b").admin.status({})).store!.damage;
-  const json = async (...path: string[]) => JSON.parse(await readFile(join(...path), "utf8"));
+it.runIf(isFull)(
+  "a member that returns with a snapshot of its running machine says so until it is repaired (P5)",
+  async () => {
+    await using cluster = await BrokerCluster.start(ids);
+    await cluster.settled(ids);
+    await cluster.cleared("a");
+    const [a, b] = [cluster.broker("a"), cluster.broker("b")];
+    const damage = async () => (await cluster.broker("b").admin.status({})).store!.damage;
+    const json = async (...path: string[]) => JSON.parse(await readFile(join(...path), "utf8"));
 
-  b.signal("SIGSTOP");
-  const restore = await snapshot(b.dataDir);
-  const [stamp] = await json(b.dataDir, "store", "STAMP");
-  b.signal("SIGCONT");
-  await cluster.settled(ids);
-  await push(b);
-  await vi.waitFor(async () => {
-    const { members } = await json(a.dataDir, "store-stamps.json");
-    expect(Object.fromEntries(members).b.count).toBeGreaterThan(stamp.count);
-  }, waiting);
+    b.signal("SIGSTOP");
+    const restore = await snapshot(b.dataDir);
+    const [stamp] = await json(b.dataDir, "store", "STAMP");
+    b.signal("SIGCONT");
+    await cluster.settled(ids);
+    await push(b);
+    await vi.waitFor(async () => {
+      const { members } = await json(a.dataDir, "store-stamps.json");
+      expect(Object.fromEntries(members).b.count).toBeGreaterThan(stamp.count);
+    }, waiting);
 
-  for (const nodeId of ids) await cluster.broker(nodeId).kill();
-  await restore();
-  await Promise.all([cluster.restart("a"), cluster.restart("b")]);
-  await cluster.broker("b").logged("serving copies");
-  expect(await damage()).toEqual([replaced]);
-  await expect
-    .poll(() => count(cluster.broker("a")), waiting)
-    .toMatchObject({ warnings: expect.arrayContaining([replaced]) });
+    for (const nodeId of ids) await cluster.broker(nodeId).kill();
+    await restore();
+    await Promise.all([cluster.restart("a"), cluster.restart("b")]);
+    await cluster.broker("b").logged("serving copies");
+    expect(await damage()).toEqual([replaced]);
+    await expect
+      .poll(() => count(cluster.broker("a")), waiting)
+      .toMatchObject({ warnings: expect.arrayContaining([replaced]) });
 
-  await cluster.restart("c");
-  await expect.poll(damage, waiting).toEqual([]);
-  await cluster.broker("c").kill();
-  await expect.poll(() => count(cluster.broker("a")), waiting).toEqual(complete);
-});
+    await cluster.restart("c");
+    await expect.poll(damage, waiting).toEqual([]);
+    await cluster.broker("c").kill();
+    await expect.poll(() => count(cluster.broker("a")), waiting).toEqual(complete);
+  },
+);
 
 it("a member with an older data directory catches up with a leader that has seen its newer log", async () => {
   await using cluster = await BrokerCluster.start(ids);
@@ -116,7 +120,7 @@ it("a standalone broker warns of an older copy of its store until the loss is ac
   expect(await count(third)).not.toHaveProperty("warnings");
 });
 
-it.each(["packed", "plain"])(
+it.each(isFull ? ["packed", "plain"] : ["packed"])(
   "a recovery from a backup notices an older or empty Redis with the %s layout (P5)",
   async (layout) => {
     await using temp = await TempDirectory.create();

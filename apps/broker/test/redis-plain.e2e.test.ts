@@ -128,7 +128,7 @@ describe.concurrent("a broker on the plain layout", { timeout }, () => {
     await expect(brokerOn(deployment)).rejects.toThrow(/exit code 73: .*set store.redis.layout to plain/s);
   });
 
-  it.each(["", "--no-hash-tags"])(
+  it.each(isFull ? ["", "--no-hash-tags"] : [""])(
     "is reached from the packed layout by monctl migrate %s, and left again",
     async (flag) => {
       await using deployment = await startDeployment("standalone");

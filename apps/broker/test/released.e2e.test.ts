@@ -17,6 +17,7 @@ import { version } from "../src/version.ts";
 import { monctl } from "./support/monctl.ts";
 import { reportOf } from "./support/reports.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const releases = join(import.meta.dirname, "fixtures/released");
 const commits = (await readdir(releases, { withFileTypes: true }))
   .filter((entry) => entry.isDirectory())
@@ -301,29 +302,26 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     },
   );
 
-  it.runIf(process.env.MON_TEST === "full")(
-    "a data directory keeps its data when the retention is too short for it",
-    async () => {
-      await using directory = await TempDirectory.create();
-      await promisify(execFile)("tar", ["-xzf", fixture("killed.tar.gz"), "-C", directory.path]);
-      await using broker = await BrokerProcess.start({
-        dataDir: join(directory.path, "killed"),
-        args: ["--set", "store.retentionMs=1h"],
-      });
-      await vi.waitFor(async () => {
-        const { findings } = await broker.admin.status({});
-        expect(findings.map(({ kind }) => kind)).toContain("retention_pending");
-      }, waiting);
-      // The releases that wrote chunks did not record their retention.
-      if (hasChunks)
-        await vi.waitFor(
-          () => expect(broker.stdout).toContain("has older data than its retention allows"),
-          waiting,
-        );
-      expect(Number((await broker.admin.status({})).store!.retentionMs)).toBeGreaterThan(86_400_000);
-      await expectAll(await samplesOf(broker));
-    },
-  );
+  it.runIf(isFull)("a data directory keeps its data when the retention is too short for it", async () => {
+    await using directory = await TempDirectory.create();
+    await promisify(execFile)("tar", ["-xzf", fixture("killed.tar.gz"), "-C", directory.path]);
+    await using broker = await BrokerProcess.start({
+      dataDir: join(directory.path, "killed"),
+      args: ["--set", "store.retentionMs=1h"],
+    });
+    await vi.waitFor(async () => {
+      const { findings } = await broker.admin.status({});
+      expect(findings.map(({ kind }) => kind)).toContain("retention_pending");
+    }, waiting);
+    // The releases that wrote chunks did not record their retention.
+    if (hasChunks)
+      await vi.waitFor(
+        () => expect(broker.stdout).toContain("has older data than its retention allows"),
+        waiting,
+      );
+    expect(Number((await broker.admin.status({})).store!.retentionMs)).toBeGreaterThan(86_400_000);
+    await expectAll(await samplesOf(broker));
+  });
 
   it("a cluster of one goes on, with its token", async () => {
     await using directory = await TempDirectory.create();
@@ -359,8 +357,7 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     await vi.waitFor(() => expectDeploymentState(broker), waiting);
   });
 
-  // These scenarios depend little on the release that wrote the data.
-  const changesMembers = hasDeployments && (commit === lastRelease || process.env.MON_TEST === "full");
+  const changesMembers = hasDeployments && isFull;
 
   it.runIf(changesMembers)(
     "a standalone broker grows into three under writes, and is removed",

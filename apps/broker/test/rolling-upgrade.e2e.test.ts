@@ -11,13 +11,14 @@ import { version } from "../src/version.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const ids = ["a", "b", "c"];
 const hosts = Array.from({ length: 10 }, (_, i) => `web-${i}`);
 const scrapedHosts = Array.from({ length: 10 }, (_, i) => `node-${i}`);
 const hourMs = 3_600_000;
 const startMs = Date.now() - 6 * hourMs;
 /** A broker checks once a minute whether it may upgrade its directory. */
-const timeout = process.env.MON_TEST === "full" ? 1_200_000 : 600_000;
+const timeout = isFull ? 1_200_000 : 600_000;
 const waitingLong = { timeout: 300_000, interval: 1_000 };
 
 /** Writes reports through all brokers in turn, and remembers those that were acknowledged. */
@@ -110,55 +111,57 @@ function stepsOf(cluster: BrokerCluster, writer: Writer) {
   return { expectAll, restart };
 }
 
-it("a rolling upgrade from the last release under writes loses nothing, and can be rolled back (P3)", {
-  timeout,
-}, async ({ skip }) => {
-  skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
-  await using old = await TempDirectory.create();
-  await extractRelease(lastRelease, old.path);
-  await using cluster = await BrokerCluster.start([], ["--set", "store.level.generationAgeMs=5s"]);
-  for (const nodeId of ["a", "b"]) {
-    cluster.sources.set(nodeId, old.path);
-    await cluster.add(nodeId);
-  }
-  await cluster.settled(["a", "b"]);
-  await using writer = new Writer(cluster);
-  // A broker begins to write segments once it knows that all members read them.
-  for (const nodeId of ["a", "b"]) await expectSegments(nodeId);
-  await writer.write(Array.from({ length: 72 }, (_, i) => startMs + i * 300_000));
-  writer.start();
+it.runIf(isFull)(
+  "a rolling upgrade from the last release under writes loses nothing, and can be rolled back (P3)",
+  { timeout },
+  async ({ skip }) => {
+    skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
+    await using old = await TempDirectory.create();
+    await extractRelease(lastRelease, old.path);
+    await using cluster = await BrokerCluster.start([], ["--set", "store.level.generationAgeMs=5s"]);
+    for (const nodeId of ["a", "b"]) {
+      cluster.sources.set(nodeId, old.path);
+      await cluster.add(nodeId);
+    }
+    await cluster.settled(["a", "b"]);
+    await using writer = new Writer(cluster);
+    // A broker begins to write segments once it knows that all members read them.
+    for (const nodeId of ["a", "b"]) await expectSegments(nodeId);
+    await writer.write(Array.from({ length: 72 }, (_, i) => startMs + i * 300_000));
+    writer.start();
 
-  const { expectAll, restart } = stepsOf(cluster, writer);
-  async function storeOf(nodeId: string) {
-    return (await cluster.broker(nodeId).admin.status({})).store!;
-  }
-  async function expectSegments(nodeId: string): Promise<void> {
-    const segments = { directoryFormat: 3, isConverting: false };
-    await expect.poll(() => storeOf(nodeId), waitingLong).toMatchObject({ damage: [], segments });
-  }
-  async function versionFindings(): Promise<string[]> {
-    const { findings } = await cluster.broker("a").admin.status({});
-    return findings.filter(({ kind }) => kind === "versions_differ").map(({ summary }) => summary);
-  }
+    const { expectAll, restart } = stepsOf(cluster, writer);
+    async function storeOf(nodeId: string) {
+      return (await cluster.broker(nodeId).admin.status({})).store!;
+    }
+    async function expectSegments(nodeId: string): Promise<void> {
+      const segments = { directoryFormat: 3, isConverting: false };
+      await expect.poll(() => storeOf(nodeId), waitingLong).toMatchObject({ damage: [], segments });
+    }
+    async function versionFindings(): Promise<string[]> {
+      const { findings } = await cluster.broker("a").admin.status({});
+      return findings.filter(({ kind }) => kind === "versions_differ").map(({ summary }) => summary);
+    }
 
-  // The new broker gets its share of the data from old ones.
-  await cluster.add("c");
-  await cluster.settled(ids);
-  await cluster.cleared("a");
-  await expectAll();
-  await restart("c", old.path);
-  expect((await storeOf("c")).damage).toEqual([]);
-  await restart("c");
-  await restart("a");
-  await expect.poll(versionFindings, waiting).toEqual([`broker b is older than version ${version}`]);
+    // The new broker gets its share of the data from old ones.
+    await cluster.add("c");
+    await cluster.settled(ids);
+    await cluster.cleared("a");
+    await expectAll();
+    await restart("c", old.path);
+    expect((await storeOf("c")).damage).toEqual([]);
+    await restart("c");
+    await restart("a");
+    await expect.poll(versionFindings, waiting).toEqual([`broker b is older than version ${version}`]);
 
-  await restart("b");
-  await expect.poll(versionFindings, waiting).toEqual([]);
-  for (const nodeId of ids) await expectSegments(nodeId);
-  await expectAll();
-});
+    await restart("b");
+    await expect.poll(versionFindings, waiting).toEqual([]);
+    for (const nodeId of ids) await expectSegments(nodeId);
+    await expectAll();
+  },
+);
 
-it.runIf(process.env.MON_TEST === "full" && hasCommit("1f27748"))(
+it.runIf(isFull && hasCommit("1f27748"))(
   "a member of a 0.4.0 cluster that skips a minor version exits, and can still be upgraded through the last release (P3)",
   { timeout },
   async () => {

@@ -84,34 +84,36 @@ it("ManyHostsSilent, HostDown and ManyHostsDown fire when all hosts stop, cause 
   await firing("ManyHostsDown").toEqual([]);
 });
 
-it("SenderLate fires instead of HostDown while a sender is away from a cluster, and a host that it omits is down (P10, P12)", {
-  timeout,
-}, async () => {
-  await using inbox = await AlertInbox.start();
-  const ids = ["a", "b", "c"];
-  await using cluster = await BrokerCluster.start(ids, inbox.args);
-  await cluster.settled(ids);
-  let requests = 0;
-  const send = (hosts: readonly string[]) =>
-    setInterval(() => forward(cluster.broker(ids[requests++ % 3]!), hosts).catch(() => {}), 500);
-  {
-    using _sender = send(hostIds);
-    await allAre(cluster.broker("a"), HostState.HEALTHY);
-  }
-  const summary = "Prometheus at 127.0.0.1 (site=east), the sender of 12 hosts, is silent or far behind";
-  const summaries = async () =>
-    (await Promise.all(ids.map((id) => summariesOf(cluster.broker(id), "SenderLate")))).flat();
-  await expect.poll(summaries, waiting).toContain(summary);
-  await inbox.fires("SenderLate");
-  expect(await findingsOf(cluster.broker("b"))).toContain("sender_late");
-  await allAre(cluster.broker("a"), HostState.SUSPECT);
+it.runIf(isFull)(
+  "SenderLate fires instead of HostDown while a sender is away from a cluster, and a host that it omits is down (P10, P12)",
+  { timeout },
+  async () => {
+    await using inbox = await AlertInbox.start();
+    const ids = ["a", "b", "c"];
+    await using cluster = await BrokerCluster.start(ids, inbox.args);
+    await cluster.settled(ids);
+    let requests = 0;
+    const send = (hosts: readonly string[]) =>
+      setInterval(() => forward(cluster.broker(ids[requests++ % 3]!), hosts).catch(() => {}), 500);
+    {
+      using _sender = send(hostIds);
+      await allAre(cluster.broker("a"), HostState.HEALTHY);
+    }
+    const summary = "Prometheus at 127.0.0.1 (site=east), the sender of 12 hosts, is silent or far behind";
+    const summaries = async () =>
+      (await Promise.all(ids.map((id) => summariesOf(cluster.broker(id), "SenderLate")))).flat();
+    await expect.poll(summaries, waiting).toContain(summary);
+    await inbox.fires("SenderLate");
+    expect(await findingsOf(cluster.broker("b"))).toContain("sender_late");
+    await allAre(cluster.broker("a"), HostState.SUSPECT);
 
-  using _sender = send(hostIds.slice(1));
-  await inbox.ends("SenderLate");
-  await inbox.fires("HostDown");
-  const down = inbox.messages.flat().filter(({ labels }) => labels.alertname === "HostDown");
-  expect(new Set(down.map(({ labels }) => labels.instance))).toEqual(new Set([hostIds[0]]));
-});
+    using _sender = send(hostIds.slice(1));
+    await inbox.ends("SenderLate");
+    await inbox.fires("HostDown");
+    const down = inbox.messages.flat().filter(({ labels }) => labels.alertname === "HostDown");
+    expect(new Set(down.map(({ labels }) => labels.instance))).toEqual(new Set([hostIds[0]]));
+  },
+);
 
 it.runIf(isFull)(
   "MonHostsUnwatched fires when machines fill all places, and ends when the others fit",

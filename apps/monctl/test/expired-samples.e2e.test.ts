@@ -7,6 +7,7 @@ import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { runToEnd } from "./support/run.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const day = 86_400_000;
 const set = (...settings: string[]): string[] => settings.flatMap((setting) => ["--set", setting]);
 const cluster = ["--bootstrap", "--peer-port", "0"];
@@ -17,12 +18,14 @@ async function monctl({ address }: BrokerProcess, ...args: string[]): Promise<st
   return stdout;
 }
 
-it.each([
-  ["a standalone broker", [], undefined],
+const deployments = [
   ["a cluster", cluster, undefined],
-  ["a cluster with Redis", cluster, "packed"],
   ["a broker with the plain layout", [], "plain"],
-])(
+  ["a standalone broker", [], undefined],
+  ["a cluster with Redis", cluster, "packed"],
+] as const;
+
+it.each(deployments.slice(0, isFull ? undefined : 2))(
   "two backups of %s restore what expired between them, and not what was deleted",
   { timeout: 300_000 },
   async (_, mode, layout) => {

@@ -10,6 +10,7 @@ import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { runToEnd } from "./support/run.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const timeout = 300_000;
 const day = 86_400_000;
 const made = "made a scheduled backup";
@@ -125,7 +126,7 @@ it.each([
   });
 });
 
-it.runIf(process.env.MON_TEST === "full")(
+it.runIf(isFull)(
   "an acknowledgement applies although the new broker has raised its alert before the restore",
   async () => {
     await using temp = await TempDirectory.create();
@@ -197,7 +198,7 @@ it("the status names a failed backup at once, until one succeeds", { timeout }, 
   expect(await status()).not.toContain("scheduled backup");
 });
 
-it.runIf(process.env.MON_TEST === "full")(
+it.runIf(isFull)(
   "one setting covers a cluster that grows, and a restore brings back nothing that was deleted",
   async () => {
     await using temp = await TempDirectory.create();
@@ -246,7 +247,7 @@ it.runIf(process.env.MON_TEST === "full")(
   },
 );
 
-it.runIf(hasSeaweedfs)(
+it.runIf(isFull && hasSeaweedfs)(
   "three secured brokers are recovered from S3 with seven commands, and record the loss",
   { timeout },
   async () => {

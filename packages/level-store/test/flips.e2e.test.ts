@@ -49,7 +49,7 @@ async function outcomesOf({
     scratch: await temporaryDirectory(),
     hostIds,
     pattern,
-    flips: seededCount(flips, 3 * flips),
+    flips: seededCount(Math.ceil(flips / 2), 3 * flips),
     hasChunks,
     seed: Number(process.env.SEED ?? 5),
     options: { writeBufferBytes: 65_536, compression, openCheckBytes },

@@ -202,7 +202,7 @@ it("repeats a delete that has not waited for a stalled step (P9)", async () => {
   expect(await valuesOf(held)).toEqual({ "h a": all["h a"] });
 });
 
-it.each(Array.from({ length: 10 }, (_, i) => 1 + i * 19))(
+it.each(process.env.MON_TEST === "full" ? [1, 20, 39, 58, 77, 96, 115, 134, 153, 172] : [1, 58, 115, 172])(
   "continues after a process was killed at its write %i",
   async (count) => {
     const killed = create();

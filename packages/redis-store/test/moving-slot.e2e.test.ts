@@ -16,6 +16,7 @@ import { openStore, report, store, valuesOf } from "./support/segment-store.ts";
 import { admin, batch, open, optionsOf, send, textOf } from "./support/servers.ts";
 import { type Migration, migrationOf } from "./support/slot-migration.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const nowMs = Date.now();
 let deployment: RedisDeployment;
 
@@ -248,171 +249,195 @@ test("when the source of the manifest's half-moved slot dies, the slot is refuse
   }
 }, 120_000);
 
-test("after a planned failover of the source, both layouts refuse a half-moved slot with a mark, and record no loss (P3, R27)", async () => {
-  const own = await startOwnCluster();
-  const servers = await open(own);
-  const { tag } = servers.primaries()[0]!;
-  const packed = await openStore({ servers: optionsOf(own) });
-  const plain = new PlainRedisStore({ servers: optionsOf(own), now: Date.now, options: { prefix: "plain" } });
-  onTestFinished(() => plain.close());
-  await plain.open();
-  // The host's keys are in the slot of the first primary's marks.
-  for (const one of [packed, plain]) await store(one, report(tag, nowMs, { a: 0 }));
-  await send(servers, tag, [`SET counter:{${tag}} 1`]);
-  const migration = migrationOf(own, servers, tag);
-  const successor = await replicaOf(own, migration.source);
-  await moveSome(migration, /./);
-  await admin(successor, "CLUSTER", "FAILOVER");
-  await until("the failover", async () =>
-    textOf(await admin(migration.source, "INFO", "replication")).includes("role:slave"),
-  );
-
-  // These commands follow MOVED to the new owner.
-  const cause = expect.stringMatching(interruptionOf(tag));
-  const next = report(tag, nowMs + 1, { a: 1 });
-  expect((await send(servers, tag, [`INCR counter:{${tag}}`])).error).toMatchObject({ message: cause });
-  // The first write may still reach the former primary, which refuses it for another reason.
-  await until("the refusal", async () => {
-    const [result] = await plain.write([next]);
-    expect(result).toMatchObject({ status: "retry" });
-    return result!.status === "retry" && interruptionOf(tag).test(result!.reason);
-  });
-  expect(await servers.read([{ ...batch(tag, "INFO server"), isKeyless: true }])).toMatchObject([
-    { ageMs: 0 },
-  ]);
-  for (const one of [packed, plain]) {
-    await expect(one.checkForLosses()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
-    await until("the outage", async () =>
-      interruptionOf(tag).test(String((await one.stats()).unavailableShards)),
-    );
-  }
-  await until("a write to another slot", async () => (await packed.write([next]))[0]!.status === "stored");
-  expect(await admin(successor, "CLUSTER", "COUNTKEYSINSLOT", String(slotOf(tag)))).toBe(0);
-
-  await fixCluster(successor);
-  await until("a write", async () => (await plain.write([next]))[0]!.status === "stored");
-  for (const one of [packed, plain]) {
-    await whenAvailable(() => one.checkForLosses());
-    expect(await one.lossRecords()).toEqual([]);
-    expect(await valuesOf(one)).toEqual({ [`${tag} a`]: [0, 1] });
-  }
-}, 120_000);
-
-test("when the target of the manifest's half-moved slot dies, the keys that have moved are not created again (P3)", async () => {
-  const own = await startOwnCluster();
-  const first = await openStore({ servers: optionsOf(own) });
-  await store(first, report("h", nowMs, { a: 0 }));
-  const migration = migrationOf(own, first.servers!, manifestTag);
-  const successor = await replicaOf(own, migration.target);
-  await moveSome(migration, /:journal:|:manifest:/);
-  const left = await migration.left();
-  await migration.target.kill();
-  const next = report("h", nowMs + 1, { a: 1 });
-  await until("the refusal", async () => {
-    const [result] = await first.write([next]);
-    expect(result).toMatchObject({ status: "retry" });
-    return result!.status === "retry" && interruptionOf(manifestTag).test(result!.reason);
-  });
-  expect(await migration.left()).toEqual(left);
-
-  await migration.target.start();
-  await Promise.all([
-    fixCluster(successor),
-    until("a write", async () => (await first.write([next]))[0]!.status === "stored"),
-  ]);
-  expect(await whenAvailable(() => valuesOf(first))).toEqual({ "h a": [0, 1] });
-  expect(await first.lossRecords()).toEqual([]);
-}, 120_000);
-
-test("while redis-cli repairs a half-moved slot, neither layout creates the keys that are on the other server again (P3)", async () => {
-  const packed = await openStore({ servers: optionsOf(deployment), options: { prefix: "repaired" } });
-  const options = { prefix: "repaired-plain" };
-  const plain = new PlainRedisStore({ servers: optionsOf(deployment), now: Date.now, options });
-  onTestFinished(() => plain.close());
-  await plain.open();
-  const stores = [packed, plain];
-  for (const one of stores) await store(one, report(manifestTag, nowMs, { a: 0 }));
-  await packed.pack(allTime.endMs);
-  const migration = migrationOf(deployment, packed.servers!, manifestTag);
-  await moveSome(migration, /^repaired/);
-  for (const one of stores) await store(one, report(manifestTag, nowMs + 1, { a: 1 }));
-  // This is the first step of a repair that keeps the slot at its source.
-  await admin(migration.source, "CLUSTER", "SETSLOT", String(slotOf(manifestTag)), "STABLE");
-  const next = report(manifestTag, nowMs + 2, { a: 2 });
-  for (const [result] of await Promise.all(stores.map((one) => one.write([next]))))
-    expect(result).toMatchObject({ status: "retry" });
-  await until("the refusal", async () =>
-    interruptionOf(manifestTag).test((await packed.stats()).unavailable ?? ""),
-  );
-  expect((await migration.left()).filter((key) => key.startsWith("repaired"))).toEqual([]);
-
-  await fixCluster(migration.source);
-  for (const one of stores) {
-    await until("a write", async () => (await one.write([next]))[0]!.status === "stored");
-    expect(await whenAvailable(() => valuesOf(one))).toEqual({ [`${manifestTag} a`]: [0, 1, 2] });
-    expect(await one.lossRecords()).toEqual([]);
-  }
-}, 120_000);
-
-test("a half-moved slot is refused although neither of its primaries knows of the move, until it is repaired (P3)", async () => {
-  const own = await startOwnCluster();
-  const first = await openStore({ servers: optionsOf(own) });
-  await store(first, report("h", nowMs, { a: 0 }));
-  const migration = migrationOf(own, first.servers!, manifestTag);
-  await first.close();
-  const { source, target } = migration;
-  const [owner, holder] = [await replicaOf(own, source), await replicaOf(own, target)];
-  await moveSome(migration, /:manifest:|:records:/);
-  const keysOfOwner = (): Promise<unknown> =>
-    admin(owner, "CLUSTER", "COUNTKEYSINSLOT", String(slotOf(manifestTag)));
-  const left = await keysOfOwner();
-  for (const [primary, successor] of [
-    [source, owner],
-    [target, holder],
-  ] as const) {
+test.runIf(isFull)(
+  "after a planned failover of the source, both layouts refuse a half-moved slot with a mark, and record no loss (P3, R27)",
+  async () => {
+    const own = await startOwnCluster();
+    const servers = await open(own);
+    const { tag } = servers.primaries()[0]!;
+    const packed = await openStore({ servers: optionsOf(own) });
+    const plain = new PlainRedisStore({
+      servers: optionsOf(own),
+      now: Date.now,
+      options: { prefix: "plain" },
+    });
+    onTestFinished(() => plain.close());
+    await plain.open();
+    // The host's keys are in the slot of the first primary's marks.
+    for (const one of [packed, plain]) await store(one, report(tag, nowMs, { a: 0 }));
+    await send(servers, tag, [`SET counter:{${tag}} 1`]);
+    const migration = migrationOf(own, servers, tag);
+    const successor = await replicaOf(own, migration.source);
+    await moveSome(migration, /./);
     await admin(successor, "CLUSTER", "FAILOVER");
     await until("the failover", async () =>
-      textOf(await admin(primary, "INFO", "replication")).includes("role:slave"),
+      textOf(await admin(migration.source, "INFO", "replication")).includes("role:slave"),
     );
-  }
 
-  const second = await whenAvailable(() => openStore({ servers: optionsOf(own) }));
-  const remedy = /:(\d+) are unreachable: run (CLUSTER SETSLOT \d+ IMPORTING \w+)/;
-  await until("the refusal", async () => remedy.test((await second.stats()).unavailable ?? ""));
-  const [, port, command] = remedy.exec((await second.stats()).unavailable!)!;
-  expect(Number(port)).toBe(holder.port);
-  expect(await keysOfOwner()).toBe(left);
+    // These commands follow MOVED to the new owner.
+    const cause = expect.stringMatching(interruptionOf(tag));
+    const next = report(tag, nowMs + 1, { a: 1 });
+    expect((await send(servers, tag, [`INCR counter:{${tag}}`])).error).toMatchObject({ message: cause });
+    // The first write may still reach the former primary, which refuses it for another reason.
+    await until("the refusal", async () => {
+      const [result] = await plain.write([next]);
+      expect(result).toMatchObject({ status: "retry" });
+      return result!.status === "retry" && interruptionOf(tag).test(result!.reason);
+    });
+    expect(await servers.read([{ ...batch(tag, "INFO server"), isKeyless: true }])).toMatchObject([
+      { ageMs: 0 },
+    ]);
+    for (const one of [packed, plain]) {
+      await expect(one.checkForLosses()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+      await until("the outage", async () =>
+        interruptionOf(tag).test(String((await one.stats()).unavailableShards)),
+      );
+    }
+    await until("a write to another slot", async () => (await packed.write([next]))[0]!.status === "stored");
+    expect(await admin(successor, "CLUSTER", "COUNTKEYSINSLOT", String(slotOf(tag)))).toBe(0);
 
-  await admin(holder, ...command!.split(" "));
-  await fixCluster(owner);
-  await until(
-    "a write",
-    async () => (await second.write([report("h", nowMs + 1, { a: 1 })]))[0]!.status === "stored",
-  );
-  expect(await whenAvailable(() => valuesOf(second))).toEqual({ "h a": [0, 1] });
-  expect(await second.lossRecords()).toEqual([]);
-}, 120_000);
+    await fixCluster(successor);
+    await until("a write", async () => (await plain.write([next]))[0]!.status === "stored");
+    for (const one of [packed, plain]) {
+      await whenAvailable(() => one.checkForLosses());
+      expect(await one.lossRecords()).toEqual([]);
+      expect(await valuesOf(one)).toEqual({ [`${tag} a`]: [0, 1] });
+    }
+  },
+  120_000,
+);
 
-test("a store does not create its manifest or records again, even if a repair begins before it has seen the move (P3)", async () => {
-  const own = await startOwnCluster();
-  const first = await openStore({ servers: optionsOf(own) });
-  await store(first, report("h", nowMs, { a: 0 }));
-  const migration = migrationOf(own, first.servers!, manifestTag);
-  await migration.begin();
-  const records = (await migration.left()).filter((key) => key.includes(":records:"));
-  const { source, target } = migration;
-  await admin(source, "MIGRATE", "127.0.0.1", String(target.port), "", "0", "5000", "KEYS", ...records);
-  await admin(source, "CLUSTER", "SETSLOT", String(slotOf(manifestTag)), "STABLE");
-  await expect(first.pack(allTime.endMs)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
-  expect((await migration.left()).filter((key) => records.includes(key))).toEqual([]);
-  await fixCluster(source);
-  await until(
-    "a write",
-    async () => (await first.write([report("h", nowMs + 1, { a: 1 })]))[0]!.status === "stored",
-  );
-  expect(await whenAvailable(() => valuesOf(first))).toEqual({ "h a": [0, 1] });
-  expect(await first.lossRecords()).toEqual([]);
-}, 120_000);
+test.runIf(isFull)(
+  "when the target of the manifest's half-moved slot dies, the keys that have moved are not created again (P3)",
+  async () => {
+    const own = await startOwnCluster();
+    const first = await openStore({ servers: optionsOf(own) });
+    await store(first, report("h", nowMs, { a: 0 }));
+    const migration = migrationOf(own, first.servers!, manifestTag);
+    const successor = await replicaOf(own, migration.target);
+    await moveSome(migration, /:journal:|:manifest:/);
+    const left = await migration.left();
+    await migration.target.kill();
+    const next = report("h", nowMs + 1, { a: 1 });
+    await until("the refusal", async () => {
+      const [result] = await first.write([next]);
+      expect(result).toMatchObject({ status: "retry" });
+      return result!.status === "retry" && interruptionOf(manifestTag).test(result!.reason);
+    });
+    expect(await migration.left()).toEqual(left);
+
+    await migration.target.start();
+    await Promise.all([
+      fixCluster(successor),
+      until("a write", async () => (await first.write([next]))[0]!.status === "stored"),
+    ]);
+    expect(await whenAvailable(() => valuesOf(first))).toEqual({ "h a": [0, 1] });
+    expect(await first.lossRecords()).toEqual([]);
+  },
+  120_000,
+);
+
+test.runIf(isFull)(
+  "while redis-cli repairs a half-moved slot, neither layout creates the keys that are on the other server again (P3)",
+  async () => {
+    const packed = await openStore({ servers: optionsOf(deployment), options: { prefix: "repaired" } });
+    const options = { prefix: "repaired-plain" };
+    const plain = new PlainRedisStore({ servers: optionsOf(deployment), now: Date.now, options });
+    onTestFinished(() => plain.close());
+    await plain.open();
+    const stores = [packed, plain];
+    for (const one of stores) await store(one, report(manifestTag, nowMs, { a: 0 }));
+    await packed.pack(allTime.endMs);
+    const migration = migrationOf(deployment, packed.servers!, manifestTag);
+    await moveSome(migration, /^repaired/);
+    for (const one of stores) await store(one, report(manifestTag, nowMs + 1, { a: 1 }));
+    // This is the first step of a repair that keeps the slot at its source.
+    await admin(migration.source, "CLUSTER", "SETSLOT", String(slotOf(manifestTag)), "STABLE");
+    const next = report(manifestTag, nowMs + 2, { a: 2 });
+    for (const [result] of await Promise.all(stores.map((one) => one.write([next]))))
+      expect(result).toMatchObject({ status: "retry" });
+    await until("the refusal", async () =>
+      interruptionOf(manifestTag).test((await packed.stats()).unavailable ?? ""),
+    );
+    expect((await migration.left()).filter((key) => key.startsWith("repaired"))).toEqual([]);
+
+    await fixCluster(migration.source);
+    for (const one of stores) {
+      await until("a write", async () => (await one.write([next]))[0]!.status === "stored");
+      expect(await whenAvailable(() => valuesOf(one))).toEqual({ [`${manifestTag} a`]: [0, 1, 2] });
+      expect(await one.lossRecords()).toEqual([]);
+    }
+  },
+  120_000,
+);
+
+test.runIf(isFull)(
+  "a half-moved slot is refused although neither of its primaries knows of the move, until it is repaired (P3)",
+  async () => {
+    const own = await startOwnCluster();
+    const first = await openStore({ servers: optionsOf(own) });
+    await store(first, report("h", nowMs, { a: 0 }));
+    const migration = migrationOf(own, first.servers!, manifestTag);
+    await first.close();
+    const { source, target } = migration;
+    const [owner, holder] = [await replicaOf(own, source), await replicaOf(own, target)];
+    await moveSome(migration, /:manifest:|:records:/);
+    const keysOfOwner = (): Promise<unknown> =>
+      admin(owner, "CLUSTER", "COUNTKEYSINSLOT", String(slotOf(manifestTag)));
+    const left = await keysOfOwner();
+    for (const [primary, successor] of [
+      [source, owner],
+      [target, holder],
+    ] as const) {
+      await admin(successor, "CLUSTER", "FAILOVER");
+      await until("the failover", async () =>
+        textOf(await admin(primary, "INFO", "replication")).includes("role:slave"),
+      );
+    }
+
+    const second = await whenAvailable(() => openStore({ servers: optionsOf(own) }));
+    const remedy = /:(\d+) are unreachable: run (CLUSTER SETSLOT \d+ IMPORTING \w+)/;
+    await until("the refusal", async () => remedy.test((await second.stats()).unavailable ?? ""));
+    const [, port, command] = remedy.exec((await second.stats()).unavailable!)!;
+    expect(Number(port)).toBe(holder.port);
+    expect(await keysOfOwner()).toBe(left);
+
+    await admin(holder, ...command!.split(" "));
+    await fixCluster(owner);
+    await until(
+      "a write",
+      async () => (await second.write([report("h", nowMs + 1, { a: 1 })]))[0]!.status === "stored",
+    );
+    expect(await whenAvailable(() => valuesOf(second))).toEqual({ "h a": [0, 1] });
+    expect(await second.lossRecords()).toEqual([]);
+  },
+  120_000,
+);
+
+test.runIf(isFull)(
+  "a store does not create its manifest or records again, even if a repair begins before it has seen the move (P3)",
+  async () => {
+    const own = await startOwnCluster();
+    const first = await openStore({ servers: optionsOf(own) });
+    await store(first, report("h", nowMs, { a: 0 }));
+    const migration = migrationOf(own, first.servers!, manifestTag);
+    await migration.begin();
+    const records = (await migration.left()).filter((key) => key.includes(":records:"));
+    const { source, target } = migration;
+    await admin(source, "MIGRATE", "127.0.0.1", String(target.port), "", "0", "5000", "KEYS", ...records);
+    await admin(source, "CLUSTER", "SETSLOT", String(slotOf(manifestTag)), "STABLE");
+    await expect(first.pack(allTime.endMs)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+    expect((await migration.left()).filter((key) => records.includes(key))).toEqual([]);
+    await fixCluster(source);
+    await until(
+      "a write",
+      async () => (await first.write([report("h", nowMs + 1, { a: 1 })]))[0]!.status === "stored",
+    );
+    expect(await whenAvailable(() => valuesOf(first))).toEqual({ "h a": [0, 1] });
+    expect(await first.lossRecords()).toEqual([]);
+  },
+  120_000,
+);
 
 test.each(["journal", "manifest", "blob"])(
   "a repair that begins before a store has seen the move of a %s key loses nothing, and records no loss (P3, P5)",

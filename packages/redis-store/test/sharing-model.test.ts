@@ -9,7 +9,7 @@ const makers = [0, 1, 2].map(() => new ChunkMaker());
 afterAll(() => Promise.all(makers.map((maker) => maker.close())));
 
 const first = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-const seeds = Array.from({ length: seededCount(4, 60) }, (_, i) => first + i);
+const seeds = Array.from({ length: seededCount(2, 60) }, (_, i) => first + i);
 
 it.each(seeds)(
   "three processes that write, pack, delete, trim, pause and die equal a store in memory (P3, P5, P9), seed %i",

@@ -22,7 +22,7 @@ describe.each(["sentinel", "cluster"] as const)("%s", (kind) => {
   afterAll(() => deployment.stop());
 
   const first = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-  it.each(Array.from({ length: seededCount(kind === "cluster" ? 4 : 1, 20) }, (_, i) => first + i))(
+  it.each(Array.from({ length: seededCount(1, 20) }, (_, i) => first + i))(
     "three processes equal a store in memory (P3, P5, P9), seed %i",
     (seed) => compareWithModel({ servers: optionsOf(deployment), makers }, seed, seededCount(15, 30)),
     120_000,

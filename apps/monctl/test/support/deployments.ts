@@ -27,6 +27,7 @@ export async function startDeployment(
     expect(stdout.match(/\bactive\b/g)).toHaveLength(2);
     // Rules, silences and settings are refused until the members have agreed on the version of their commands.
     expect((await runToEnd(["alert", "remove", "none", "--broker", broker.address])).code).toBe(3);
+    expect(await broker.isReady()).toBe(true);
   }, waiting);
   const all = started.move();
   const { address, peerAddress, httpUrl, directory } = broker;

@@ -6,7 +6,7 @@ import { SimStore } from "./sim-store.ts";
 import { type SimulationOptions, simulate } from "./simulation.ts";
 
 const firstSeed = Number(process.env.SEED ?? 1);
-const seeds = Array.from({ length: seededCount(2, 4) }, (_, i) => firstSeed + i);
+const seeds = Array.from({ length: seededCount(1, 4) }, (_, i) => firstSeed + i);
 const divided = { divides: true, shardByHost: true };
 
 // The faults of one seed may prevent nearly all divisions, so only the average shows that the runs test them.

@@ -5,7 +5,7 @@ import { type Simulation, type SimulationOptions, simulate } from "./simulation.
 const isFull = process.env.MON_TEST === "full";
 
 const firstSeed = Number(process.env.SEED ?? 1);
-const seeds = range(firstSeed, firstSeed + seededCount(5, 8) - 1);
+const seeds = range(firstSeed, firstSeed + seededCount(3, 8) - 1);
 /** Full runs use `count` seeds, and default runs use half of them. */
 const firstSeeds = (count: number) => range(1, isFull ? count : count / 2);
 

@@ -4,7 +4,7 @@ import { lateZoneQuorum } from "./planted-bugs.ts";
 import { type ScriptedEvent, type Simulation, type SimulationOptions, simulate } from "./simulation.ts";
 
 const firstSeed = Number(process.env.SEED ?? 1);
-const seeds = Array.from({ length: seededCount(4, 16) }, (_, i) => firstSeed + i);
+const seeds = Array.from({ length: seededCount(2, 16) }, (_, i) => firstSeed + i);
 
 /** Five brokers with three copies. The brokers a and b are in zone x. */
 const five = { zones: "xxyyz", members: 5, replicationFactor: 3, doubt: 0, faultsMs: 9_000 } as const;
