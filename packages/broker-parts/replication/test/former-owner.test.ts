@@ -67,10 +67,16 @@ it("a value that only the new owners refuse is reported as rejected only if no q
 });
 
 it.each([
-  ["is newer than the change", { timestampMs: atMs + 5_001 }],
-  ["asks for no comparison", { conflictCheck: undefined }],
-])("a fragment that %s goes only to its new owners", async (_, changes) => {
-  const { next, stored, write } = changingCluster(0);
+  ["is newer than the change", 0, { timestampMs: atMs + 5_001 }],
+  ["asks for no comparison, and of which an owner stays,", 1, { conflictCheck: undefined }],
+])("a fragment that %s goes only to its new owners", async (_, staying, changes) => {
+  const { next, stored, write } = changingCluster(staying);
   await write(5, changes);
   expect(stored.toSorted()).toEqual(next.map((nodeId) => `${nodeId} 5`).sort());
+});
+
+it("the former owner that compares values also gets those that were not compared", async () => {
+  const { former, next, stored, write } = changingCluster(0);
+  expect(await write(5, { conflictCheck: undefined })).toMatchObject({ status: "stored", copies: 2 });
+  expect(stored.toSorted()).toEqual([former[0], ...next].map((nodeId) => `${nodeId} 5`).sort());
 });
