@@ -89,6 +89,23 @@ describe.each(transports)(
       expect([world.down, world.lateSenders]).toEqual([[], []]);
     });
 
+    it.each([20_000, 30_000, 40_000])(
+      "a restart of %i ms in the backlog of a slow sender takes no host down",
+      async (lengthMs) => {
+        const sender = new Sender("web", 20);
+        await using world = await running(sender);
+        sender.speed = 0.3;
+        await world.pass(minute);
+        sender.state = "stopped";
+        await world.pass(lengthMs);
+        sender.state = "running";
+        await world.pass(3 * minute);
+        sender.speed = Number.POSITIVE_INFINITY;
+        await world.pass(2 * minute);
+        expect(world.down).toEqual([]);
+      },
+    );
+
     it.each([
       [1, 20],
       [18, 20],
@@ -197,3 +214,14 @@ it.each([20_000, 40_000, 100_000])(
     expect([world.down, world.lateSenders]).toEqual([["web0-7"], []]);
   },
 );
+
+it("a sender that lags causes less than one question an interval for each host, and only its dead host is down", async () => {
+  const sender = new Sender("web", 60);
+  await using world = new SenderWorld({ brokers: 2, keepsAlive: true, batchMs: 1_000 }, [sender]);
+  await world.pass(2 * minute);
+  sender.speed = 0.2;
+  sender.dead.add("web-7");
+  await world.pass(5 * minute);
+  expect(world.questions).toBeLessThan((60 * 5 * minute) / intervalMs);
+  expect(world.down).toEqual(["web-7"]);
+});

@@ -64,8 +64,8 @@ interface Wait {
   lastMs: number;
   /** The due time from which the host's deadline counts. */
   fromMs: number;
-  /** The sender's progress at the last response, and the time of that response. */
-  progress: { readonly dueMs: number; readonly atMs: number } | undefined;
+  /** The sender's progress at the last response, the time of that response, and whether the sender lagged by a whole interval. */
+  progress: { readonly dueMs: number; readonly atMs: number; readonly isQueued: boolean } | undefined;
   witnesses: readonly string[];
 }
 
@@ -81,7 +81,8 @@ const stepIntervalsMax = 1.05;
 const pollMs = { least: 500, perHost: 0.2, perWait: 0.005 } as const;
 /**
  * Every broker answers every question, and a stalled sender makes all its hosts wait. So a question is repeated only after `perWait`
- * milliseconds for each host that waits, or after `intervalsMax` of its host's interval.
+ * milliseconds for each host that waits, or after `intervalsMax` of its host's interval. If the sender lags by a whole interval, it
+ * is repeated only after that interval: the brokers may be the cause of the lag, and the questions would add to their load.
  */
 const repeatAfter = { perWait: 10, intervalsMax: 0.2 } as const;
 /** Further hosts take turns, because a broker answers the questions of a poll without a pause. */
@@ -131,9 +132,11 @@ export class SenderWaits {
     const { now, host, rhythm, progressOf } = this.#deps;
     const nowMs = now();
     if (nowMs < this.#nextPollMs) return;
-    const isDue = ({ askedMs }: Wait, { intervalMs }: KeptRhythm): boolean =>
+    const isDue = ({ askedMs, progress }: Wait, { intervalMs }: KeptRhythm): boolean =>
       nowMs - askedMs >=
-      Math.min(repeatAfter.perWait * this.#waits.size, repeatAfter.intervalsMax * intervalMs);
+      (progress?.isQueued
+        ? intervalMs
+        : Math.min(repeatAfter.perWait * this.#waits.size, repeatAfter.intervalsMax * intervalMs));
     const asked: [SenderQuestion, Wait][] = [];
     const turn = this.#turn ?? this.#waits.keys();
     for (const key of turn) {
@@ -193,14 +196,16 @@ function advance(wait: Wait, progress: SenderProgress, rhythm: KeptRhythm, nowMs
   const { intervalMs, silentAfterMs } = rhythm;
   const dueMs = nowMs - behindMs;
   const before = wait.progress;
+  // A lagging sender is asked too rarely to tell a skip from its usual progress, so each gap counts as one.
+  const steadyMs = before === undefined || before.isQueued ? 0 : 3 * (nowMs - before.atMs);
   // A sender that has restarted has no reports for the gap, and reaches each host within an interval. The deadline counts from there.
   const hasSkipped =
     before === undefined
       ? ownMs === undefined
       : nowMs - resumedMs > before.dueMs &&
-        dueMs - before.dueMs > Math.max(stepIntervalsMax * intervalMs, 3 * (nowMs - before.atMs));
+        dueMs - before.dueMs > Math.max(stepIntervalsMax * intervalMs, steadyMs);
   wait.fromMs = Math.max(wait.fromMs, hasSkipped ? dueMs : nowMs - (ownMs ?? Number.POSITIVE_INFINITY));
-  wait.progress = { dueMs, atMs: nowMs };
+  wait.progress = { dueMs, atMs: nowMs, isQueued: behindMs - quietMs >= intervalMs };
   wait.witnesses = witnesses;
   if (witnesses.length === 0 || dueMs >= wait.fromMs + deadlineShare * silentAfterMs) return "passed";
   const isLagging = behindMs - quietMs >= lagIntervalsMin * intervalMs && !isSenderLate(progress, rhythm);
