@@ -13,10 +13,11 @@ import { TempDirectory } from "../harness/temp-directory.ts";
 import { waiting } from "../harness/waiting.ts";
 import { ensureNode, ensureOldestNode, root } from "../setup.mjs";
 
+const isFull = process.env.MON_TEST === "full";
 const built = path.join(root, "apps/mon/dist");
 
 const releases: [string, () => Promise<string>][] = [["22.15", ensureOldestNode]];
-if (process.env.MON_TEST === "full")
+if (isFull)
   releases.push([process.versions.node, async () => process.execPath], ["26", () => ensureNode(26, 0)]);
 
 /** Starts a command of the built package, and collects its output. */
@@ -138,41 +139,46 @@ const commandLines: readonly [line: string, output: string | RegExp][] = [
   ["token create admin", ""],
 ];
 
-test.each(releases)("on Node %s, each command of the built package runs", async (_, findNode) => {
-  const node = await findNode();
-  const temp = await TempDirectory.create();
-  onTestFinished(() => temp[Symbol.asyncDispose]());
-  const ports = ["--grpc-port", "0", "--http-port", "0"];
-  const mon = start(node, "mon", ["start", "--data-dir", "data", ...ports], {}, temp.path);
-  const [, url] = await vi.waitFor(() => /open (\S+) /.exec(mon.output.stdout)!.slice(), waiting);
-  const [, MON_BROKER] = await vi.waitFor(() => /--broker (\S+)/.exec(mon.output.stdout)!.slice(), waiting);
-  const monctl = (line: string) => start(node, "monctl", line.split(" "), { MON_BROKER }, temp.path).ended;
+test.runIf(isFull).each(releases)(
+  "on Node %s, each command of the built package runs",
+  async (_, findNode) => {
+    const node = await findNode();
+    const temp = await TempDirectory.create();
+    onTestFinished(() => temp[Symbol.asyncDispose]());
+    const ports = ["--grpc-port", "0", "--http-port", "0"];
+    const mon = start(node, "mon", ["start", "--data-dir", "data", ...ports], {}, temp.path);
+    const [, url] = await vi.waitFor(() => /open (\S+) /.exec(mon.output.stdout)!.slice(), waiting);
+    const [, MON_BROKER] = await vi.waitFor(() => /--broker (\S+)/.exec(mon.output.stdout)!.slice(), waiting);
+    const monctl = (line: string) => start(node, "monctl", line.split(" "), { MON_BROKER }, temp.path).ended;
 
-  const frames = [2, 1].map((ago) =>
-    zstdCompressSync(`load{instance="web-1"} 1 ${Date.now() - ago * 60_000}\n`),
-  );
-  await writeFile(path.join(temp.path, "history.prom.zst"), Buffer.concat(frames));
-  await writeFile(path.join(temp.path, "prometheus.yml"), "scrape_configs: []\n");
-  for (const route of ["/api/v1/import/prometheus", "/api/v1/write", "/v1/metrics"]) {
-    const headers = { "content-type": "application/x-protobuf", "content-encoding": "zstd" };
-    const body = frames[0]!.subarray(0, -5);
-    expect((await fetch(new URL(route, url), { method: "POST", headers, body })).status, route).toBe(400);
-  }
+    const frames = [2, 1].map((ago) =>
+      zstdCompressSync(`load{instance="web-1"} 1 ${Date.now() - ago * 60_000}\n`),
+    );
+    await writeFile(path.join(temp.path, "history.prom.zst"), Buffer.concat(frames));
+    await writeFile(path.join(temp.path, "prometheus.yml"), "scrape_configs: []\n");
+    for (const route of ["/api/v1/import/prometheus", "/api/v1/write", "/v1/metrics"]) {
+      const headers = { "content-type": "application/x-protobuf", "content-encoding": "zstd" };
+      const body = frames[0]!.subarray(0, -5);
+      expect((await fetch(new URL(route, url), { method: "POST", headers, body })).status, route).toBe(400);
+    }
 
-  const listed = [...(await monctl("--help")).stdout.matchAll(/^ {2}([a-z]+) {2}/gm)].map(([, name]) => name);
-  const used = new Set(["help", "watch", ...commandLines.map(([line]) => line.split(" ")[0])]);
-  expect(new Set(listed)).toEqual(used);
-  const watch = start(node, "monctl", ["watch", "--count", "1"], { MON_BROKER });
-  await vi.waitFor(async () => {
-    await monctl("push watched=1 --host web-1");
-    expect(watch.child.exitCode).toBe(0);
-  }, waiting);
-  for (const [line, output] of commandLines) {
-    const { code, stdout, stderr } = await monctl(line);
-    expect(stdout + stderr, line).toMatch(output);
-    expect(stderr, line).not.toMatch(/is not (defined|a function|a constructor)|\w+Error/);
-    if (output === "") expect(code, `${line}: ${stdout}${stderr}`).toBe(0);
-  }
-  mon.child.kill();
-  expect(await mon.ended).toMatchObject({ code: 0 });
-});
+    const listed = [...(await monctl("--help")).stdout.matchAll(/^ {2}([a-z]+) {2}/gm)].map(
+      ([, name]) => name,
+    );
+    const used = new Set(["help", "watch", ...commandLines.map(([line]) => line.split(" ")[0])]);
+    expect(new Set(listed)).toEqual(used);
+    const watch = start(node, "monctl", ["watch", "--count", "1"], { MON_BROKER });
+    await vi.waitFor(async () => {
+      await monctl("push watched=1 --host web-1");
+      expect(watch.child.exitCode).toBe(0);
+    }, waiting);
+    for (const [line, output] of commandLines) {
+      const { code, stdout, stderr } = await monctl(line);
+      expect(stdout + stderr, line).toMatch(output);
+      expect(stderr, line).not.toMatch(/is not (defined|a function|a constructor)|\w+Error/);
+      if (output === "") expect(code, `${line}: ${stdout}${stderr}`).toBe(0);
+    }
+    mon.child.kill();
+    expect(await mon.ended).toMatchObject({ code: 0 });
+  },
+);

@@ -11,6 +11,7 @@ import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const timeout = 200_000;
 
 interface AgentOptions {
@@ -66,66 +67,70 @@ async function errorsOf({ transport }: BrokerProcess): Promise<string[]> {
   return agents.flatMap(({ targets }) => targets.map(({ lastError }) => lastError)).sort();
 }
 
-it("a clone at another broker is refused by name, and takes over when the first agent dies", {
-  timeout,
-}, async () => {
-  const { startAgent } = await setUp();
-  await using cluster = await BrokerCluster.start(["a", "b"], []);
-  await cluster.settled(["a", "b"]);
-  const [a, b] = [cluster.broker("a"), cluster.broker("b")];
-  const first = await startAgent("web", a, { instance: "web:80" });
-  await expect.poll(() => seriesOf(a), waiting).toEqual(["web:80"]);
+it.runIf(isFull)(
+  "a clone at another broker is refused by name, and takes over when the first agent dies",
+  { timeout },
+  async () => {
+    const { startAgent } = await setUp();
+    await using cluster = await BrokerCluster.start(["a", "b"], []);
+    await cluster.settled(["a", "b"]);
+    const [a, b] = [cluster.broker("a"), cluster.broker("b")];
+    const first = await startAgent("web", a, { instance: "web:80" });
+    await expect.poll(() => seriesOf(a), waiting).toEqual(["web:80"]);
 
-  await startAgent("web", b, { instance: "web:80" });
-  await expect
-    .poll(() => errorsOf(a), waiting)
-    .toEqual(["", expect.stringContaining("another agent with the host id web")]);
-  const metrics = await Promise.all(
-    [a, b].map(async ({ httpUrl }) => (await fetch(`${httpUrl}/metrics`)).text()),
-  );
-  expect(metrics.join("")).toContain('mon_agents_refused{sender="web"} 1');
+    await startAgent("web", b, { instance: "web:80" });
+    await expect
+      .poll(() => errorsOf(a), waiting)
+      .toEqual(["", expect.stringContaining("another agent with the host id web")]);
+    const metrics = await Promise.all(
+      [a, b].map(async ({ httpUrl }) => (await fetch(`${httpUrl}/metrics`)).text()),
+    );
+    expect(metrics.join("")).toContain('mon_agents_refused{sender="web"} 1');
 
-  await first.stop("SIGKILL");
-  await expect.poll(() => errorsOf(a), waiting).toEqual([""]);
-});
+    await first.stop("SIGKILL");
+    await expect.poll(() => errorsOf(a), waiting).toEqual([""]);
+  },
+);
 
-it("a second site adds its external labels, and series end when their labels change", {
-  timeout,
-}, async () => {
-  const { startAgent, cwd } = await setUp();
-  await using broker = await BrokerProcess.start({});
-  const expectSeries = (expected: string[], query?: string) =>
-    expect.poll(() => seriesOf(broker, query), waiting).toEqual(expected);
-  const eu = { site: "eu", __replica__: "0" };
-  const local = await startAgent("eu-1", broker, { instance: "localhost:80", externalLabels: eu });
-  await expectSeries(["localhost:80"]);
+it.runIf(isFull)(
+  "a second site adds its external labels, and series end when their labels change",
+  { timeout },
+  async () => {
+    const { startAgent, cwd } = await setUp();
+    await using broker = await BrokerProcess.start({});
+    const expectSeries = (expected: string[], query?: string) =>
+      expect.poll(() => seriesOf(broker, query), waiting).toEqual(expected);
+    const eu = { site: "eu", __replica__: "0" };
+    const local = await startAgent("eu-1", broker, { instance: "localhost:80", externalLabels: eu });
+    await expectSeries(["localhost:80"]);
 
-  // The new run has no data directory, so only the broker knows the former series.
-  await local.stop("SIGTERM");
-  await startAgent("eu-1", broker, {
-    instance: "localhost:80",
-    externalLabels: eu,
-    args: ["--scrape-group=main"],
-  });
-  await expectSeries(["eu-1:80"]);
-  await expectSeries(["eu-1:80"], "up");
+    // The new run has no data directory, so only the broker knows the former series.
+    await local.stop("SIGTERM");
+    await startAgent("eu-1", broker, {
+      instance: "localhost:80",
+      externalLabels: eu,
+      args: ["--scrape-group=main"],
+    });
+    await expectSeries(["eu-1:80"]);
+    await expectSeries(["eu-1:80"], "up");
 
-  await startAgent("eu-2", broker, { instance: "db:80", externalLabels: { site: "eu", __replica__: "1" } });
-  await expectSeries(["db:80", "eu-1:80"]);
-  const us = { site: "us", prometheus_replica: "0" };
-  await startAgent("us-1", broker, {
-    instance: "db:80",
-    externalLabels: us,
-    args: ["--scrape-group=main", "--data-dir=us"],
-  });
-  await expectSeries(["db:80", "db:80 us", "eu-1:80"]);
-  expect(JSON.parse(await readFile(join(cwd, "us/labels.json"), "utf8"))).toEqual({
-    format: 1,
-    addedLabels: { site: "us" },
-  });
-});
+    await startAgent("eu-2", broker, { instance: "db:80", externalLabels: { site: "eu", __replica__: "1" } });
+    await expectSeries(["db:80", "eu-1:80"]);
+    const us = { site: "us", prometheus_replica: "0" };
+    await startAgent("us-1", broker, {
+      instance: "db:80",
+      externalLabels: us,
+      args: ["--scrape-group=main", "--data-dir=us"],
+    });
+    await expectSeries(["db:80", "db:80 us", "eu-1:80"]);
+    expect(JSON.parse(await readFile(join(cwd, "us/labels.json"), "utf8"))).toEqual({
+      format: 1,
+      addedLabels: { site: "us" },
+    });
+  },
+);
 
-it("a broker and an agent keep other users out of their files", { timeout }, async () => {
+it.runIf(isFull)("a broker and an agent keep other users out of their files", { timeout }, async () => {
   const { startAgent, cwd } = await setUp();
   const directories = [join(cwd, "broker"), join(cwd, "agent")] as const;
   for (const directory of directories) await mkdir(directory, 0o755);

@@ -81,29 +81,31 @@ async function startRouted(stack: AsyncDisposableStack) {
   return { cluster, broker, inbox, ofA, ofB, path, config };
 }
 
-it("groups and inhibits across brokers, sends each group once, and reports files that differ (P14)", {
-  timeout: 180_000,
-}, async () => {
-  await using stack = new AsyncDisposableStack();
-  const { cluster, broker, inbox, ofA, path, config } = await startRouted(stack);
-  await report(broker, "spread", ruleNames, 1);
-  await expect.poll(() => messagesOf(inbox, "spread"), waiting).toContain(ruleNames.length);
-  expect(messagesOf(inbox, "effect")).toEqual([]);
-  await report(broker, "cause", [ofA], 0);
-  await expect.poll(() => messagesOf(inbox, "effect"), waiting).toEqual([1]);
+it.runIf(isFull)(
+  "groups and inhibits across brokers, sends each group once, and reports files that differ (P14)",
+  { timeout: 180_000 },
+  async () => {
+    await using stack = new AsyncDisposableStack();
+    const { cluster, broker, inbox, ofA, path, config } = await startRouted(stack);
+    await report(broker, "spread", ruleNames, 1);
+    await expect.poll(() => messagesOf(inbox, "spread"), waiting).toContain(ruleNames.length);
+    expect(messagesOf(inbox, "effect")).toEqual([]);
+    await report(broker, "cause", [ofA], 0);
+    await expect.poll(() => messagesOf(inbox, "effect"), waiting).toEqual([1]);
 
-  const problems = async (): Promise<string[]> =>
-    (await broker.admin.status({})).findings
-      .filter(({ kind }) => kind === "alert_routing")
-      .map(({ summary }) => summary);
-  expect(await problems()).toEqual([]);
-  await writeFile(join(path, "b"), JSON.stringify({ ...config, inhibit_rules: [] }));
-  cluster.broker("b").signal("SIGHUP");
-  await expect.poll(problems, waiting).toEqual([expect.stringContaining("on b differ from those on c")]);
-  expect(messagesOf(inbox, "spread").filter((count) => count === ruleNames.length)).toHaveLength(1);
-});
+    const problems = async (): Promise<string[]> =>
+      (await broker.admin.status({})).findings
+        .filter(({ kind }) => kind === "alert_routing")
+        .map(({ summary }) => summary);
+    expect(await problems()).toEqual([]);
+    await writeFile(join(path, "b"), JSON.stringify({ ...config, inhibit_rules: [] }));
+    cluster.broker("b").signal("SIGHUP");
+    await expect.poll(problems, waiting).toEqual([expect.stringContaining("on b differ from those on c")]);
+    expect(messagesOf(inbox, "spread").filter((count) => count === ruleNames.length)).toHaveLength(1);
+  },
+);
 
-it("does not start with an invalid Alertmanager file", async () => {
+it.runIf(isFull)("does not start with an invalid Alertmanager file", async () => {
   await using temp = await TempDirectory.create();
   const file = join(temp.path, "alertmanager.yml");
   await writeFile(file, "route: {receiver: typo}");

@@ -13,7 +13,7 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { anyBytes, floodsOf, randomFrom } from "./support/any-message.ts";
 
 const isFull = process.env.MON_TEST === "full";
-const seed = Number(process.env.SEED ?? (isFull ? Date.now() % 2 ** 32 : 20261224));
+const seed = Number(process.env.SEED ?? Date.now() % 2 ** 32);
 const below = randomFrom(seed);
 /** Messages to each method of each port, in each format. */
 const messagesPerMethod = seededCount(5, 20);
@@ -146,7 +146,7 @@ function workMs(): number {
   return (Number(fields[11]) + Number(fields[12])) * 10;
 }
 
-describe(`whatever a message holds (SEED=${seed})`, () => {
+describe.runIf(isFull)(`whatever a message holds (SEED=${seed})`, () => {
   it("its call is answered, and the answer is no internal error", async () => {
     const unexpected: string[] = [];
     for (const { title, method, call } of routes) {
@@ -163,7 +163,7 @@ describe(`whatever a message holds (SEED=${seed})`, () => {
     expect(await broker.health.check({})).toMatchObject({ status: 1 });
   });
 
-  it.runIf(isFull)("the work for it is bounded, as long as its lists and maps may be (P6)", async () => {
+  it("the work for it is bounded, as long as its lists and maps may be (P6)", async () => {
     const tooMuch: string[] = [];
     const before = broker.residentBytesMax;
     for (const { title, method, call } of routes) {

@@ -9,6 +9,8 @@ import { AlertInbox } from "./support/alert-inbox.ts";
 import { offsetClock } from "./support/offset-clock.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 /** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 const preload = [import.meta.resolve("./support/clock-set.ts")];
@@ -78,51 +80,59 @@ it("a clock 30 days ahead deletes nothing that is not old by the time that was k
   expect(await hostsOf(broker)).toEqual(["new", "right"]);
 });
 
-it("queries and rules use the current time after a long shutdown (D5)", { timeout }, async () => {
-  const rules = join(directory, "rules.yaml");
-  await writeFile(rules, "groups: [{ name: g, rules: [{ alert: Reported, expr: v }] }]\n");
-  await using inbox = await AlertInbox.start();
-  const args = ["--set", `alerts.ruleFiles=["${rules}"]`, ...inbox.args];
-  await setClock(-3 * day);
-  await using before = await start(...args);
-  await before.stop();
-  await setClock(0);
-  await using broker = await start(...args);
-  expect(await push(broker, "web-1", 0)).toBeUndefined();
-  expect((await broker.admin.status({})).problems).toContainEqual(
-    expect.stringMatching(/^this clock is 3 days ahead/),
-  );
-  const response = await fetch(`${broker.httpUrl}/api/v1/query?query=v`);
-  expect(await response.json()).toMatchObject({ data: { result: [{ value: [expect.anything(), "1"] }] } });
-  await inbox.fires("Reported");
-});
+it.runIf(isFull)(
+  "queries and rules use the current time after a long shutdown (D5)",
+  { timeout },
+  async () => {
+    const rules = join(directory, "rules.yaml");
+    await writeFile(rules, "groups: [{ name: g, rules: [{ alert: Reported, expr: v }] }]\n");
+    await using inbox = await AlertInbox.start();
+    const args = ["--set", `alerts.ruleFiles=["${rules}"]`, ...inbox.args];
+    await setClock(-3 * day);
+    await using before = await start(...args);
+    await before.stop();
+    await setClock(0);
+    await using broker = await start(...args);
+    expect(await push(broker, "web-1", 0)).toBeUndefined();
+    expect((await broker.admin.status({})).problems).toContainEqual(
+      expect.stringMatching(/^this clock is 3 days ahead/),
+    );
+    const response = await fetch(`${broker.httpUrl}/api/v1/query?query=v`);
+    expect(await response.json()).toMatchObject({ data: { result: [{ value: [expect.anything(), "1"] }] } });
+    await inbox.fires("Reported");
+  },
+);
 
-it("an agent keeps what a clock that is behind refuses, until it is right (D5)", { timeout }, async () => {
-  await setClock(0);
-  {
+it.runIf(isFull)(
+  "an agent keeps what a clock that is behind refuses, until it is right (D5)",
+  { timeout },
+  async () => {
+    await setClock(0);
+    {
+      await using broker = await start();
+      expect(await push(broker, "before", 0)).toBeUndefined();
+      await broker.stop();
+    }
+    await setClock(-hour);
     await using broker = await start();
-    expect(await push(broker, "before", 0)).toBeUndefined();
-    await broker.stop();
-  }
-  await setClock(-hour);
-  await using broker = await start();
-  const problem = expect.stringMatching(/^this clock is 60 minutes behind/);
-  expect((await broker.admin.status({})).problems).toEqual([problem]);
-  expect((await fetch(`${broker.httpUrl}/readyz`)).status).toBe(200);
-  expect(await push(broker, "late", hour)).toBeUndefined();
-  expect(await push(broker, "now", 0)).toMatch(/; this clock is 60 minutes behind/);
+    const problem = expect.stringMatching(/^this clock is 60 minutes behind/);
+    expect((await broker.admin.status({})).problems).toEqual([problem]);
+    expect((await fetch(`${broker.httpUrl}/readyz`)).status).toBe(200);
+    expect(await push(broker, "late", hour)).toBeUndefined();
+    expect(await push(broker, "now", 0)).toMatch(/; this clock is 60 minutes behind/);
 
-  let laterMs = 0;
-  const clock = offsetClock(() => laterMs);
-  await using agent = createAgent({ brokers: [broker.grpcUrl] }, { clock });
-  agent.start();
-  agent.report({ hostId: "kept", samples: [{ name: "v", value: 1 }] });
-  while ((await broker.admin.status({})).intake!.reportsRefused < 2n);
-  expect(agent.ledger.reports).toMatchObject({ buffered: 1, rejected: 0, dropped: 0 });
-  await setClock(0);
-  laterMs = 10_000;
-  await agent.flush();
-  expect(agent.ledger.reports).toMatchObject({ acked: 1 });
-  expect(await hostsOf(broker)).toEqual(["before", "kept", "late"]);
-  expect((await broker.admin.status({})).state).toBe(BrokerState.SERVING);
-});
+    let laterMs = 0;
+    const clock = offsetClock(() => laterMs);
+    await using agent = createAgent({ brokers: [broker.grpcUrl] }, { clock });
+    agent.start();
+    agent.report({ hostId: "kept", samples: [{ name: "v", value: 1 }] });
+    while ((await broker.admin.status({})).intake!.reportsRefused < 2n);
+    expect(agent.ledger.reports).toMatchObject({ buffered: 1, rejected: 0, dropped: 0 });
+    await setClock(0);
+    laterMs = 10_000;
+    await agent.flush();
+    expect(agent.ledger.reports).toMatchObject({ acked: 1 });
+    expect(await hostsOf(broker)).toEqual(["before", "kept", "late"]);
+    expect((await broker.admin.status({})).state).toBe(BrokerState.SERVING);
+  },
+);

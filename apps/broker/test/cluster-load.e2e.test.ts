@@ -5,6 +5,8 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { monctl } from "./support/monctl.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 let cluster: BrokerCluster;
 const hour = 3_600_000;
 const nowMs = Date.now();
@@ -18,7 +20,7 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-it("compares the series of two times by job", async () => {
+it.runIf(isFull)("compares the series of two times by job", async () => {
   const lines = (job: string, count: number, ...hoursAgo: number[]) =>
     Array.from({ length: count }, (_, id) =>
       hoursAgo.map((ago) => `m{instance="h${id % 3}",job="${job}",id="${id}"} 1 ${nowMs - ago * hour}\n`),
@@ -41,32 +43,35 @@ it("compares the series of two times by job", async () => {
   });
 });
 
-it("shows each broker's load, the headroom and the cost of each loss in monctl cluster", async () => {
-  const run = (...args: string[]) => monctl(cluster.broker("c"), "cluster", ...args);
-  const known = {
-    cpu: expect.any(Number),
-    memory: expect.any(Number),
-    series: expect.any(Number),
-    disk: expect.any(Number),
-    samples: expect.any(Number),
-  };
-  await vi.waitFor(async () => {
-    const headers = { "content-type": "application/json" };
-    await fetch(`${cluster.broker("a").httpUrl}/v1/metrics`, { method: "POST", headers, body: "{}" });
-    expect(JSON.parse(await run("--json"))).toMatchObject({
-      load: ["a", "b", "c"].map((nodeId) => ({
-        nodeId,
-        ...known,
-        ...(nodeId === "a" && { writeP99: expect.any(Number) }),
-      })),
-      headroom: { resources: [{ days: null }, {}, {}] },
-      machines: ["a", "b", "c"].map((machine) => ({ machine, keepsMajority: true })),
-      members: [{}, {}, {}],
-    });
-  }, waiting);
-  // On a busy machine, the query for the headroom may time out.
-  await expect
-    .poll(() => run(), waiting)
-    .toMatch(/^BROKER +SAMPLES\/S.*Headroom without.*not known yet.*IF LOST.*BROKER +STATE/s);
-  expect((await run("--no-headers")).trimEnd().split("\n")).toHaveLength(3);
-});
+it.runIf(isFull)(
+  "shows each broker's load, the headroom and the cost of each loss in monctl cluster",
+  async () => {
+    const run = (...args: string[]) => monctl(cluster.broker("c"), "cluster", ...args);
+    const known = {
+      cpu: expect.any(Number),
+      memory: expect.any(Number),
+      series: expect.any(Number),
+      disk: expect.any(Number),
+      samples: expect.any(Number),
+    };
+    await vi.waitFor(async () => {
+      const headers = { "content-type": "application/json" };
+      await fetch(`${cluster.broker("a").httpUrl}/v1/metrics`, { method: "POST", headers, body: "{}" });
+      expect(JSON.parse(await run("--json"))).toMatchObject({
+        load: ["a", "b", "c"].map((nodeId) => ({
+          nodeId,
+          ...known,
+          ...(nodeId === "a" && { writeP99: expect.any(Number) }),
+        })),
+        headroom: { resources: [{ days: null }, {}, {}] },
+        machines: ["a", "b", "c"].map((machine) => ({ machine, keepsMajority: true })),
+        members: [{}, {}, {}],
+      });
+    }, waiting);
+    // On a busy machine, the query for the headroom may time out.
+    await expect
+      .poll(() => run(), waiting)
+      .toMatch(/^BROKER +SAMPLES\/S.*Headroom without.*not known yet.*IF LOST.*BROKER +STATE/s);
+    expect((await run("--no-headers")).trimEnd().split("\n")).toHaveLength(3);
+  },
+);

@@ -141,7 +141,7 @@ const setups = [
   ["plain", ["a"]],
 ] as const;
 
-describe.each(setups.slice(0, isFull ? undefined : 2))(
+describe.each(setups.slice(0, isFull ? undefined : 1))(
   "with the %s store and the brokers %j",
   { timeout },
   (store, ids) => {

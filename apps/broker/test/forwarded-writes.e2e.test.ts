@@ -8,6 +8,7 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { ask } from "./support/prometheus.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const ids = ["a", "b", "c"];
 const hosts = Array.from({ length: 60 }, (_, i) => `web-${i}`);
 const seriesPerHost = 10;
@@ -29,7 +30,7 @@ const scrapeAt = (timestampMs: number, value: number) =>
 const metricOf = async ({ httpUrl }: BrokerProcess, name: string): Promise<number> =>
   metricValue(await (await fetch(`${httpUrl}/metrics`)).text(), name);
 
-it.each(["embedded stores", "a shared Redis"])(
+it.each(isFull ? ["embedded stores", "a shared Redis"] : ["embedded stores"])(
   "with %s, remote write goes to the owners, and one that is paused or killed neither loses samples nor undoes a delete (P1, P3, P9)",
   async (store) => {
     const redis = store === "a shared Redis" ? await startDeployment("standalone") : undefined;

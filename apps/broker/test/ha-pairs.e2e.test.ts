@@ -10,6 +10,7 @@ import { electedAt } from "./support/elected.ts";
 import { monctl } from "./support/monctl.ts";
 import { ask } from "./support/prometheus.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const target = { cluster: "eu", instance: "web-1:80" };
 const flagsOf = (...settings: string[]): string[] => settings.flatMap((setting) => ["--set", setting]);
 const slowly = { ...waiting, interval: 250 };
@@ -59,7 +60,7 @@ async function takeOver(broker: BrokerProcess, replica: number): Promise<void> {
   expect([...responses]).toEqual(["204 1 1"]);
 }
 
-describe("an HA pair (P16)", { timeout: 300_000 }, () => {
+describe.runIf(isFull)("an HA pair (P16)", { timeout: 300_000 }, () => {
   it("keeps its election over a restart of a standalone broker, and fails over", async () => {
     await using first = await BrokerProcess.start({
       args: flagsOf("ha.replicaLabel=replica", "ha.failoverTimeoutMs=10m"),

@@ -2,6 +2,7 @@ import { expect, it, vi } from "vitest";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const ids = ["a", "b", "c"];
 
 /** Brokers may enter the ring before they vote, and these tests depend on who forms a majority. */
@@ -10,7 +11,7 @@ async function allVoting(cluster: BrokerCluster): Promise<void> {
   await expect.poll(async () => (await cluster.broker("a").admin.getRaftStatus({})).voters).toEqual(ids);
 }
 
-it("acknowledged changes of hosts survive when all brokers are killed at once", async () => {
+it.runIf(isFull)("acknowledged changes of hosts survive when all brokers are killed at once", async () => {
   await using cluster = await BrokerCluster.start(ids);
   await allVoting(cluster);
   // The hosts have different owners, so this broker applies some changes itself and forwards the others.
@@ -30,7 +31,7 @@ it("acknowledged changes of hosts survive when all brokers are killed at once", 
     .toMatchObject(keys.map((key) => ({ key, maintenance: change.maintenance, labels: { rack: "7" } })));
 });
 
-it("a change of a host that cannot be replicated says so", async () => {
+it.runIf(isFull)("a change of a host that cannot be replicated says so", async () => {
   await using cluster = await BrokerCluster.start(ids);
   await allVoting(cluster);
   const { hosts } = cluster.broker("a");

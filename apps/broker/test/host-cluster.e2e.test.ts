@@ -15,7 +15,7 @@ const ids = ["a", "b", "c"];
 const timeout = 300_000;
 const isFull = process.env.MON_TEST === "full";
 
-describe("brokers of a cluster", () => {
+describe.runIf(isFull)("brokers of a cluster", () => {
   let temp: TempDirectory;
   let cluster: BrokerCluster;
   /** Hosts whose agents are alive. All of them are connected to the first broker. */
@@ -204,55 +204,49 @@ describe("brokers of a cluster", () => {
   });
 
   // A host may be silent for nine seconds, and a broker for ten.
-  it.runIf(isFull)("all say why an agent is down that has died", { timeout }, async () => {
+  it("all say why an agent is down that has died", { timeout }, async () => {
     alive.delete("web-1");
     const { lastTransition } = await agreed("web-1", { state: HostState.DOWN });
     expect(lastTransition?.reason).toBe("its heartbeat is overdue");
   });
 
-  it.runIf(isFull)(
-    "watch the hosts of one that was killed, whose states stay what they are, and hand them back",
-    {
-      timeout,
-    },
-    async () => {
-      const owned = await Promise.all(
-        [...alive].map((hostId) => agreed(hostId, { state: HostState.HEALTHY })),
+  it("watch the hosts of one that was killed, whose states stay what they are, and hand them back", {
+    timeout,
+  }, async () => {
+    const owned = await Promise.all([...alive].map((hostId) => agreed(hostId, { state: HostState.HEALTHY })));
+    const { key, brokerId } = owned.find((host) => host.brokerId !== "a")!;
+    const changes = watchChanges();
+    await cluster.broker(brokerId).kill();
+    const rest = ids.filter((nodeId) => nodeId !== brokerId);
+    const taken = await vi.waitFor(async () => {
+      const hosts = await Promise.all(
+        rest.map(async (nodeId) => (await hostsOf(nodeId).getHost({ key })).host!),
       );
-      const { key, brokerId } = owned.find((host) => host.brokerId !== "a")!;
-      const changes = watchChanges();
-      await cluster.broker(brokerId).kill();
-      const rest = ids.filter((nodeId) => nodeId !== brokerId);
-      const taken = await vi.waitFor(async () => {
-        const hosts = await Promise.all(
-          rest.map(async (nodeId) => (await hostsOf(nodeId).getHost({ key })).host!),
-        );
-        for (const host of hosts) expect(rest).toContain(host.brokerId);
-        return hosts[0]!;
-      }, waiting);
-      // Let the new owner watch the host for longer than a host may be silent.
-      await vi.waitFor(async () => {
-        const { host } = await hostsOf("a").getHost({ key });
-        expect(host!.lastHeartbeatMs - taken.lastHeartbeatMs).toBeGreaterThan(6_000n);
-      }, waiting);
-      await agreed(key, { state: HostState.HEALTHY }, rest);
-      // Only the owner knows when the host last reported, and it passes that on to the next owner.
-      const timestampMs = BigInt(Date.now());
-      const reports = [{ hostId: key, timestampMs, samples: [{ name: "m", value: 1 }] }];
-      await cluster.broker(rest[1]!).monitor.push({ reports });
-      await vi.waitFor(async () => {
-        const { host } = await hostsOf("a").getHost({ key });
-        expect(host!.lastReportMs).toBeGreaterThanOrEqual(timestampMs);
-      }, waiting);
-      await cluster.restart(brokerId);
-      await vi.waitFor(async () => {
-        const { host } = await hostsOf("a").getHost({ key });
-        expect(host?.brokerId).toBe(brokerId);
-        expect(host!.lastReportMs).toBeGreaterThanOrEqual(timestampMs);
-      }, waiting);
-      expect(await changes.end()).toEqual([]);
-    },
-  );
+      for (const host of hosts) expect(rest).toContain(host.brokerId);
+      return hosts[0]!;
+    }, waiting);
+    // Let the new owner watch the host for longer than a host may be silent.
+    await vi.waitFor(async () => {
+      const { host } = await hostsOf("a").getHost({ key });
+      expect(host!.lastHeartbeatMs - taken.lastHeartbeatMs).toBeGreaterThan(6_000n);
+    }, waiting);
+    await agreed(key, { state: HostState.HEALTHY }, rest);
+    // Only the owner knows when the host last reported, and it passes that on to the next owner.
+    const timestampMs = BigInt(Date.now());
+    const reports = [{ hostId: key, timestampMs, samples: [{ name: "m", value: 1 }] }];
+    await cluster.broker(rest[1]!).monitor.push({ reports });
+    await vi.waitFor(async () => {
+      const { host } = await hostsOf("a").getHost({ key });
+      expect(host!.lastReportMs).toBeGreaterThanOrEqual(timestampMs);
+    }, waiting);
+    await cluster.restart(brokerId);
+    await vi.waitFor(async () => {
+      const { host } = await hostsOf("a").getHost({ key });
+      expect(host?.brokerId).toBe(brokerId);
+      expect(host!.lastReportMs).toBeGreaterThanOrEqual(timestampMs);
+    }, waiting);
+    expect(await changes.end()).toEqual([]);
+  });
 
   it("watch the hosts of one that leaves, whose states stay what they are", { timeout }, async () => {
     const owned = await Promise.all([...alive].map((hostId) => agreed(hostId, { state: HostState.HEALTHY })));

@@ -78,49 +78,55 @@ it.runIf(isFull)(
   },
 );
 
-it("a member with an older data directory catches up with a leader that has seen its newer log", async () => {
-  await using cluster = await BrokerCluster.start(ids);
-  await cluster.settled(ids);
-  await cluster.cleared("a");
-  const a = cluster.broker("a");
-  await cluster.broker("b").kill();
-  const restore = await snapshot(cluster.broker("b").dataDir);
-  await cluster.restart("b");
-  await cluster.settled(ids);
-  expect(cluster.broker("b").stdout).not.toContain("recorded a loss");
-  await push(a);
-  await cluster.broker("b").alerts.applyRules({
-    name: "later",
-    text: "groups: [{name: g, rules: [{alert: A, expr: absent(load)}]}]",
-  });
+it.runIf(isFull)(
+  "a member with an older data directory catches up with a leader that has seen its newer log",
+  async () => {
+    await using cluster = await BrokerCluster.start(ids);
+    await cluster.settled(ids);
+    await cluster.cleared("a");
+    const a = cluster.broker("a");
+    await cluster.broker("b").kill();
+    const restore = await snapshot(cluster.broker("b").dataDir);
+    await cluster.restart("b");
+    await cluster.settled(ids);
+    expect(cluster.broker("b").stdout).not.toContain("recorded a loss");
+    await push(a);
+    await cluster.broker("b").alerts.applyRules({
+      name: "later",
+      text: "groups: [{name: g, rules: [{alert: A, expr: absent(load)}]}]",
+    });
 
-  await cluster.broker("b").stop();
-  await restore();
-  await cluster.restart("b");
-  await cluster.settled(ids);
-  await cluster.broker("b").logged("repaired damaged data from other brokers");
-  await cluster.broker("c").kill();
-  await expect.poll(() => count(a), waiting).toEqual(complete);
-});
+    await cluster.broker("b").stop();
+    await restore();
+    await cluster.restart("b");
+    await cluster.settled(ids);
+    await cluster.broker("b").logged("repaired damaged data from other brokers");
+    await cluster.broker("c").kill();
+    await expect.poll(() => count(a), waiting).toEqual(complete);
+  },
+);
 
-it("a standalone broker warns of an older copy of its store until the loss is accepted (P5)", async () => {
-  await using temp = await TempDirectory.create();
-  const start = () => BrokerProcess.start({ dataDir: temp.path });
-  await using first = await start();
-  await first.stop();
-  const restore = await snapshot(join(temp.path, "store"));
-  await using second = await start();
-  await push(second);
-  expect(await count(second)).toEqual(complete);
-  await second.kill();
-  await restore();
-  await using third = await start();
-  expect(await count(third)).toMatchObject({ warnings: [replaced] });
-  expect(await acceptLosses(third)).toEqual([replaced]);
-  expect(await count(third)).not.toHaveProperty("warnings");
-});
+it.runIf(isFull)(
+  "a standalone broker warns of an older copy of its store until the loss is accepted (P5)",
+  async () => {
+    await using temp = await TempDirectory.create();
+    const start = () => BrokerProcess.start({ dataDir: temp.path });
+    await using first = await start();
+    await first.stop();
+    const restore = await snapshot(join(temp.path, "store"));
+    await using second = await start();
+    await push(second);
+    expect(await count(second)).toEqual(complete);
+    await second.kill();
+    await restore();
+    await using third = await start();
+    expect(await count(third)).toMatchObject({ warnings: [replaced] });
+    expect(await acceptLosses(third)).toEqual([replaced]);
+    expect(await count(third)).not.toHaveProperty("warnings");
+  },
+);
 
-it.each(isFull ? ["packed", "plain"] : ["packed"])(
+it.runIf(isFull).each(["packed", "plain"])(
   "a recovery from a backup notices an older or empty Redis with the %s layout (P5)",
   async (layout) => {
     await using temp = await TempDirectory.create();

@@ -28,21 +28,23 @@ async function start(stack: AsyncDisposableStack, oldIds: readonly string[] = []
   return { path, inbox, cluster, api, statesOf };
 }
 
-it("a posted alert outlives the broker that received it, and a restarted broker catches up", {
-  timeout,
-}, async () => {
-  await using stack = new AsyncDisposableStack();
-  const { inbox, cluster, api } = await start(stack);
-  expect(await api("c").post("Once")).toBe(200);
-  await expect.poll(() => api("b").names(), waiting).toEqual(["Once"]);
-  await cluster.broker("c").kill();
-  await inbox.fires("Once");
-  await api("b").post("Once", endsIn(1_000));
-  await api("a").post("Meanwhile");
-  await inbox.ends("Once");
-  await cluster.restart("c");
-  await expect.poll(() => api("c").names(), waiting).toEqual(["Meanwhile"]);
-});
+it.runIf(isFull)(
+  "a posted alert outlives the broker that received it, and a restarted broker catches up",
+  { timeout },
+  async () => {
+    await using stack = new AsyncDisposableStack();
+    const { inbox, cluster, api } = await start(stack);
+    expect(await api("c").post("Once")).toBe(200);
+    await expect.poll(() => api("b").names(), waiting).toEqual(["Once"]);
+    await cluster.broker("c").kill();
+    await inbox.fires("Once");
+    await api("b").post("Once", endsIn(1_000));
+    await api("a").post("Meanwhile");
+    await inbox.ends("Once");
+    await cluster.restart("c");
+    await expect.poll(() => api("c").names(), waiting).toEqual(["Meanwhile"]);
+  },
+);
 
 it.runIf(isFull)(
   "senders that post to one broker or to all cause one message for each change",

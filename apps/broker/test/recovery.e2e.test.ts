@@ -80,7 +80,7 @@ beforeAll(async () => {
 }, timeout);
 afterAll(async () => await cluster[Symbol.asyncDispose]());
 
-describe("a cluster that has lost the majority of its voters", { timeout }, () => {
+describe.runIf(isFull)("a cluster that has lost the majority of its voters", { timeout }, () => {
   it("is not recovered while the broker runs, nor while a majority answers (P4)", async () => {
     expect(await recover("--yes")).toMatchObject({ code: 73, stderr: expect.stringContaining("lock") });
     await cluster.broker("a").stop();
@@ -132,7 +132,7 @@ describe("a cluster that has lost the majority of its voters", { timeout }, () =
     await push("a", [{ hostId: "web-1", timestampMs: startMs + 1, value: 1_000 }]);
   });
 
-  it.runIf(isFull)("grows again, by a broker of an id that was lost too", async () => {
+  it("grows again, by a broker of an id that was lost too", async () => {
     await cluster.add("b");
     await cluster.add("d");
     await cluster.settled(["a", "b", "d"]);
@@ -147,87 +147,86 @@ describe("a cluster that has lost the majority of its voters", { timeout }, () =
     }, waiting);
   });
 
-  it.runIf(isFull)(
-    "refuses a lost broker that is found; it may join again and brings its data (P4)",
-    async () => {
-      const dataDir = join(cluster.broker("a").dataDir, "..", "c");
-      await rename(`${dataDir}-lost`, dataDir);
-      const seed = ["--join", `127.0.0.1:${cluster.broker("a").peerPort}`];
-      const ports = ["--grpc-port", "0", "--http-port", "0", "--peer-port", "0"];
-      // The broker's stored knowledge of its peers is enough for the refusal, with or without a seed.
-      for (const told of [[], seed]) {
-        const refused = await runBroker(["--data-dir", dataDir, "--node-id", "c", ...told, ...ports]);
-        expect(refused).toMatchObject({ code: 78, stderr: expect.stringContaining("c was left behind") });
-      }
-      for (const name of ["identity.json", "raft"]) await rm(join(dataDir, name), { recursive: true });
-      await cluster.add("c");
-      const all = [...reports.map(({ value }) => `${value}`), "1000"].sort();
-      await vi.waitFor(async () => expect(await readBy("a")).toEqual({ values: all, missing: [] }), waiting);
-    },
-  );
+  it("refuses a lost broker that is found; it may join again and brings its data (P4)", async () => {
+    const dataDir = join(cluster.broker("a").dataDir, "..", "c");
+    await rename(`${dataDir}-lost`, dataDir);
+    const seed = ["--join", `127.0.0.1:${cluster.broker("a").peerPort}`];
+    const ports = ["--grpc-port", "0", "--http-port", "0", "--peer-port", "0"];
+    // The broker's stored knowledge of its peers is enough for the refusal, with or without a seed.
+    for (const told of [[], seed]) {
+      const refused = await runBroker(["--data-dir", dataDir, "--node-id", "c", ...told, ...ports]);
+      expect(refused).toMatchObject({ code: 78, stderr: expect.stringContaining("c was left behind") });
+    }
+    for (const name of ["identity.json", "raft"]) await rm(join(dataDir, name), { recursive: true });
+    await cluster.add("c");
+    const all = [...reports.map(({ value }) => `${value}`), "1000"].sort();
+    await vi.waitFor(async () => expect(await readBy("a")).toEqual({ values: all, missing: [] }), waiting);
+  });
 });
 
-it("a lost cluster starts again from a backup of its state, on the Redis that it shared", {
-  timeout,
-}, async () => {
-  await using temp = await TempDirectory.create();
-  await using redis = await startDeployment("standalone");
-  const file = join(temp.path, "cluster.backup");
-  const store = redisSettings(redis).flatMap((setting) => ["--set", setting]);
-  const args = ["--node-id", "a", "--peer-port", "0", ...store];
-  let headers: Record<string, string>;
-  {
-    await using lost = await BrokerProcess.start({ args: [...args, "--bootstrap"] });
-    await lost.monitor.push({ reports: [reportOf("web-1", startMs, [{ name: "load", value: 7 }])] });
-    const alerts = createClient(AlertService, lost.transport);
-    const text = "groups: [{name: g, rules: [{alert: Mine, expr: vector(1)}]}]";
-    // Rules are refused until the cluster has agreed on the version of its commands.
-    await vi.waitFor(() => alerts.applyRules({ name: "mine", text }), waiting);
-    const matchers = [{ label: "alertname", type: "=", value: "Mine" }];
-    await alerts.createSilence({ silence: { matchers, endsAtMs: BigInt(Date.now() + 86_400_000) } });
-    await createClient(BoardService, lost.transport).createBoard({ name: "Mine" });
-    await vi.waitFor(
-      () => createClient(HostService, lost.transport).registerHost({ hostId: "db-1" }),
-      waiting,
-    );
-    const { token } = await lost.admin.createToken({ role: AccessRole.ADMIN });
-    headers = { authorization: `Bearer ${token}` };
-    // Brokers replicate changes of hosts in batches, about once a second.
-    await vi.waitFor(async () => {
-      const { backup } = await lost.admin.backupCluster({}, { headers });
-      expect(Buffer.from(decodeStateBackup(backup, Number.POSITIVE_INFINITY).snapshot!).toString()).toContain(
-        "db-1",
+it.runIf(isFull)(
+  "a lost cluster starts again from a backup of its state, on the Redis that it shared",
+  { timeout },
+  async () => {
+    await using temp = await TempDirectory.create();
+    await using redis = await startDeployment("standalone");
+    const file = join(temp.path, "cluster.backup");
+    const store = redisSettings(redis).flatMap((setting) => ["--set", setting]);
+    const args = ["--node-id", "a", "--peer-port", "0", ...store];
+    let headers: Record<string, string>;
+    {
+      await using lost = await BrokerProcess.start({ args: [...args, "--bootstrap"] });
+      await lost.monitor.push({ reports: [reportOf("web-1", startMs, [{ name: "load", value: 7 }])] });
+      const alerts = createClient(AlertService, lost.transport);
+      const text = "groups: [{name: g, rules: [{alert: Mine, expr: vector(1)}]}]";
+      // Rules are refused until the cluster has agreed on the version of its commands.
+      await vi.waitFor(() => alerts.applyRules({ name: "mine", text }), waiting);
+      const matchers = [{ label: "alertname", type: "=", value: "Mine" }];
+      await alerts.createSilence({ silence: { matchers, endsAtMs: BigInt(Date.now() + 86_400_000) } });
+      await createClient(BoardService, lost.transport).createBoard({ name: "Mine" });
+      await vi.waitFor(
+        () => createClient(HostService, lost.transport).registerHost({ hostId: "db-1" }),
+        waiting,
       );
-      await writeFile(file, backup);
+      const { token } = await lost.admin.createToken({ role: AccessRole.ADMIN });
+      headers = { authorization: `Bearer ${token}` };
+      // Brokers replicate changes of hosts in batches, about once a second.
+      await vi.waitFor(async () => {
+        const { backup } = await lost.admin.backupCluster({}, { headers });
+        expect(
+          Buffer.from(decodeStateBackup(backup, Number.POSITIVE_INFINITY).snapshot!).toString(),
+        ).toContain("db-1");
+        await writeFile(file, backup);
+      }, waiting);
+    }
+    const dataDir = join(temp.path, "data");
+    const recovery = ["--data-dir", dataDir, ...args, "--recover-cluster", file];
+    expect(await runBroker(recovery)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/tokens \(1\)\n.*rule files \(1\), silences \(1\), boards \(1\)/),
+    });
+    expect((await runBroker([...recovery, "--yes"])).code).toBe(0);
+    // Recovery does not overwrite existing state.
+    expect((await runBroker([...recovery, "--yes"])).code).toBe(73);
+    await using begun = await BrokerProcess.start({ dataDir, args });
+    await vi.waitFor(async () => {
+      const { members } = await begun.admin.listMembers({}, { headers });
+      expect(members.map(({ facts }) => [facts?.nodeId, facts?.agentAddress])).toEqual([
+        ["a", `127.0.0.1:${begun.grpcPort}`],
+      ]);
     }, waiting);
-  }
-  const dataDir = join(temp.path, "data");
-  const recovery = ["--data-dir", dataDir, ...args, "--recover-cluster", file];
-  expect(await runBroker(recovery)).toMatchObject({
-    code: 0,
-    stdout: expect.stringMatching(/tokens \(1\)\n.*rule files \(1\), silences \(1\), boards \(1\)/),
-  });
-  expect((await runBroker([...recovery, "--yes"])).code).toBe(0);
-  // Recovery does not overwrite existing state.
-  expect((await runBroker([...recovery, "--yes"])).code).toBe(73);
-  await using begun = await BrokerProcess.start({ dataDir, args });
-  await vi.waitFor(async () => {
-    const { members } = await begun.admin.listMembers({}, { headers });
-    expect(members.map(({ facts }) => [facts?.nodeId, facts?.agentAddress])).toEqual([
-      ["a", `127.0.0.1:${begun.grpcPort}`],
+    await expect(begun.admin.listMembers({})).rejects.toMatchObject({ code: Code.Unauthenticated });
+    const { hosts } = await begun.query.listHosts({}, { headers });
+    expect(hosts.map(({ hostId }) => hostId)).toEqual(["web-1"]);
+    const { boards } = await createClient(BoardService, begun.transport).listBoards({}, { headers });
+    expect(boards).toMatchObject([{ name: "Mine" }]);
+    const alerts = createClient(AlertService, begun.transport);
+    expect((await alerts.listSilences({}, { headers })).silences).toMatchObject([
+      { matchers: [{ value: "Mine" }] },
     ]);
-  }, waiting);
-  await expect(begun.admin.listMembers({})).rejects.toMatchObject({ code: Code.Unauthenticated });
-  const { hosts } = await begun.query.listHosts({}, { headers });
-  expect(hosts.map(({ hostId }) => hostId)).toEqual(["web-1"]);
-  const { boards } = await createClient(BoardService, begun.transport).listBoards({}, { headers });
-  expect(boards).toMatchObject([{ name: "Mine" }]);
-  const alerts = createClient(AlertService, begun.transport);
-  expect((await alerts.listSilences({}, { headers })).silences).toMatchObject([
-    { matchers: [{ value: "Mine" }] },
-  ]);
-  await vi.waitFor(async () => {
-    expect((await alerts.listRuleGroups({}, { headers })).groups.map(({ file }) => file)).toContain("mine");
-    await createClient(HostService, begun.transport).getHost({ key: "db-1" }, { headers });
-  }, waiting);
-});
+    await vi.waitFor(async () => {
+      expect((await alerts.listRuleGroups({}, { headers })).groups.map(({ file }) => file)).toContain("mine");
+      await createClient(HostService, begun.transport).getHost({ key: "db-1" }, { headers });
+    }, waiting);
+  },
+);

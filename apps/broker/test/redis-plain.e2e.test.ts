@@ -167,7 +167,7 @@ describe.concurrent("a broker on the plain layout", { timeout }, () => {
   );
 });
 
-describe.each(deploymentKinds)("keys without hash tags, %s", (kind) => {
+describe.runIf(isFull).each(deploymentKinds)("keys without hash tags, %s", (kind) => {
   it("come from monctl migrate, and serve a reader that knows only their names", { timeout }, async () => {
     await using temp = await TempDirectory.create();
     await using deployment = await startDeployment(kind);

@@ -9,6 +9,7 @@ import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const dayMs = 86_400_000;
 const nowMs = Date.now();
 const keepUp = "{ match: up, retentionMs: 400d }";
@@ -45,7 +46,7 @@ async function daysOf({ httpUrl }: BrokerProcess): Promise<Record<string, number
   return Object.fromEntries(data.result.map(({ metric, values }) => [metric.__name__, values.length]));
 }
 
-describe("retention by selector", { timeout: 180_000 }, () => {
+describe.runIf(isFull)("retention by selector", { timeout: 180_000 }, () => {
   it.each(["level", "redis"])(
     "applies to writes, queries, restores and new members with %s",
     async (kind) => {

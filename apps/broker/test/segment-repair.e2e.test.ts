@@ -8,6 +8,7 @@ import type { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const ids = ["a", "b", "c"];
 const hosts = ["web-1", "web-2", "web-3", "web-4"];
 const hourMs = 3_600_000;
@@ -55,65 +56,69 @@ async function openStore({ dataDir }: BrokerProcess): Promise<LevelStore> {
   return store;
 }
 
-it("a cluster repairs a flipped byte, a truncated segment and a missing one from the other copy (P7)", async () => {
-  await using cluster = await BrokerCluster.start(ids, ["--set", "store.retentionMs=30d"]);
-  await cluster.settled(ids);
-  await cluster.cleared("a");
-  const { parameters } = (await cluster.broker("a").admin.getRing({})).ring!;
-  const ring = ringOf({
-    epoch: 1,
-    members: ids.map((id) => ({ id, weight: 1, zone: "" })),
-    parameters: { ...parameters!, shardBucketMs: Number(parameters!.shardBucketMs) },
-  });
-  const ownedBy = (nodeId: string) =>
-    reports.filter(({ hostId, timestampMs }) => ring.ownersOf(hostId, timestampMs, 2).includes(nodeId));
-  const damageOfA = async () => (await cluster.broker("a").admin.status({})).store!.damage;
+it.runIf(isFull)(
+  "a cluster repairs a flipped byte, a truncated segment and a missing one from the other copy (P7)",
+  async () => {
+    await using cluster = await BrokerCluster.start(ids, ["--set", "store.retentionMs=30d"]);
+    await cluster.settled(ids);
+    await cluster.cleared("a");
+    const { parameters } = (await cluster.broker("a").admin.getRing({})).ring!;
+    const ring = ringOf({
+      epoch: 1,
+      members: ids.map((id) => ({ id, weight: 1, zone: "" })),
+      parameters: { ...parameters!, shardBucketMs: Number(parameters!.shardBucketMs) },
+    });
+    const ownedBy = (nodeId: string) =>
+      reports.filter(({ hostId, timestampMs }) => ring.ownersOf(hostId, timestampMs, 2).includes(nodeId));
+    const damageOfA = async () => (await cluster.broker("a").admin.status({})).store!.damage;
 
-  // The stores are filled directly, because a busy cluster may put a third copy on a stand-in.
-  await Promise.all(ids.map((nodeId) => cluster.broker(nodeId).kill()));
-  for (const nodeId of ids) {
-    await using store = await openStore(cluster.broker(nodeId));
-    await store.write(
-      ownedBy(nodeId).map(({ hostId, timestampMs, value }) =>
-        fragmentFromSamples(hostId, timestampMs, [{ name: "load", value }]),
-      ),
-    );
-    await store.pack(Number.POSITIVE_INFINITY);
-  }
-  const folder = join(cluster.broker("a").dataDir, "store", "segments");
-  const names = await readdir(folder);
-  for (const [day, damage] of damages.entries())
-    await damage(
-      join(folder, names.find((name) => name.endsWith(`_${firstDayMs / hourMs + 24 * day}.seg`))!),
-    );
+    // The stores are filled directly, because a busy cluster may put a third copy on a stand-in.
+    await Promise.all(ids.map((nodeId) => cluster.broker(nodeId).kill()));
+    for (const nodeId of ids) {
+      await using store = await openStore(cluster.broker(nodeId));
+      await store.write(
+        ownedBy(nodeId).map(({ hostId, timestampMs, value }) =>
+          fragmentFromSamples(hostId, timestampMs, [{ name: "load", value }]),
+        ),
+      );
+      await store.pack(Number.POSITIVE_INFINITY);
+    }
+    const folder = join(cluster.broker("a").dataDir, "store", "segments");
+    const names = await readdir(folder);
+    for (const [day, damage] of damages.entries())
+      await damage(
+        join(folder, names.find((name) => name.endsWith(`_${firstDayMs / hourMs + 24 * day}.seg`))!),
+      );
 
-  // Some of the lost samples have their other copy on the broker that is away.
-  await Promise.all(["a", "c"].map((nodeId) => cluster.restart(nodeId)));
-  await vi.waitFor(async () => {
-    const { values, warnings } = await select(cluster.broker("a"));
-    expect(warnings.join().match(/segments\/\w+\.seg/g)).toHaveLength(damages.length);
-    expect(values).toEqual(ownedBy("c").map(textOf));
-  }, waiting);
-  expect(await damageOfA()).not.toEqual([]);
+    // Some of the lost samples have their other copy on the broker that is away.
+    await Promise.all(["a", "c"].map((nodeId) => cluster.restart(nodeId)));
+    await vi.waitFor(async () => {
+      const { values, warnings } = await select(cluster.broker("a"));
+      expect(warnings.join().match(/segments\/\w+\.seg/g)).toHaveLength(damages.length);
+      expect(values).toEqual(ownedBy("c").map(textOf));
+    }, waiting);
+    expect(await damageOfA()).not.toEqual([]);
 
-  await cluster.restart("b");
-  // Repair yields to other work, and starts a segment again if a member misses a heartbeat.
-  await expect.poll(damageOfA, { timeout: 300_000, interval: 1_000 }).toEqual([]);
-  await cluster.broker("b").kill();
-  await vi.waitFor(async () => {
-    expect(await select(cluster.broker("a"))).toEqual({ values: reports.map(textOf), warnings: [] });
-  }, waiting);
+    await cluster.restart("b");
+    // Repair yields to other work, and starts a segment again if a member misses a heartbeat.
+    await expect.poll(damageOfA, { timeout: 300_000, interval: 1_000 }).toEqual([]);
+    await cluster.broker("b").kill();
+    await vi.waitFor(async () => {
+      expect(await select(cluster.broker("a"))).toEqual({ values: reports.map(textOf), warnings: [] });
+    }, waiting);
 
-  await cluster.broker("a").kill();
-  await using store = await openStore(cluster.broker("a"));
-  const held: string[] = [];
-  for await (const { hostId, runs } of store.select({
-    hostIds: hosts,
-    range: { startMs: 0, endMs: Date.now() },
-  })) {
-    for (const [i, timestampMs] of runs[0]!.timestampsMs.entries())
-      held.push(textOf({ hostId, timestampMs, value: runs[0]!.values[i]! }));
-  }
-  expect(held).toEqual(ownedBy("a").map(textOf));
-  expect((await store.verify()).damage).toEqual([]);
-}, 600_000);
+    await cluster.broker("a").kill();
+    await using store = await openStore(cluster.broker("a"));
+    const held: string[] = [];
+    for await (const { hostId, runs } of store.select({
+      hostIds: hosts,
+      range: { startMs: 0, endMs: Date.now() },
+    })) {
+      for (const [i, timestampMs] of runs[0]!.timestampsMs.entries())
+        held.push(textOf({ hostId, timestampMs, value: runs[0]!.values[i]! }));
+    }
+    expect(held).toEqual(ownedBy("a").map(textOf));
+    expect((await store.verify()).damage).toEqual([]);
+  },
+  600_000,
+);

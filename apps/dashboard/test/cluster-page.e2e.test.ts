@@ -11,6 +11,7 @@ import { accessibilityProblems, figureOf } from "./support/inspection.ts";
 import { PAGE_DIR, setUpSite } from "./support/site.ts";
 import { StandInBroker } from "./support/stand-in-broker.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const site = setUpSite({ hasFleet: false });
 
 const region = (page: Page, name: string): Locator => page.getByRole("region", { name, exact: true });
@@ -24,7 +25,7 @@ it("says that a single broker is standalone", async () => {
   await region(page, "Form a cluster").getByText("--bootstrap").waitFor();
 });
 
-describe("a cluster of three brokers", () => {
+describe.runIf(isFull)("a cluster of three brokers", () => {
   const brokers: BrokerProcess[] = [];
   let scaled: string;
 

@@ -15,6 +15,7 @@ import { FLEET_HOSTS } from "./support/fleet.ts";
 import { chartValues } from "./support/inspection.ts";
 import { setUpSite } from "./support/site.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const site = setUpSite({ args: ["--set", "alerts.everyMs=1s", "--set", "alerts.starterRules=false"] });
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).last();
 
@@ -36,7 +37,7 @@ beforeAll(async () => {
   return () => clearInterval(reporting);
 });
 
-describe.each([
+describe.runIf(isFull).each([
   ["en", "en-US"],
   ["zh", "zh-CN"],
 ] as const)("in %s", (language, locale) => {

@@ -9,13 +9,14 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { accessibilityProblems, chartValues, figureOf, overflowPx } from "./support/inspection.ts";
 import { setUpSite } from "./support/site.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const root = resolve(import.meta.dirname, "../../..");
 const exporter = resolve(root, ".mon/node-exporter/bin/prometheus-node-exporter");
 /** Dashboard 1860 of grafana.com. */
 const dashboard = resolve(grafanaDashboards, "node-exporter-full.json");
 const collectors = ["cpu", "filesystem", "loadavg", "meminfo", "netdev", "stat", "time", "uname"];
 
-describe.runIf(existsSync(exporter) && existsSync(dashboard))("Node Exporter Full", () => {
+describe.runIf(isFull && existsSync(exporter) && existsSync(dashboard))("Node Exporter Full", () => {
   const site = setUpSite({ hasFleet: false });
 
   async function ask(query: string, atMs: number): Promise<number> {

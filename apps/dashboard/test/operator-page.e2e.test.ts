@@ -11,6 +11,7 @@ import { Fleet } from "./support/fleet.ts";
 import { accessibilityProblems } from "./support/inspection.ts";
 import { setUpSite } from "./support/site.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const routes = fileURLToPath(new URL("fixtures/alertmanager.yml", import.meta.url));
 const site = setUpSite({
   args: ["--set", "alerts.everyMs=1s", "--alertmanager-config", routes],
@@ -52,7 +53,7 @@ beforeAll(async () => {
 });
 
 // These tests build on each other.
-it("creates a rule from a chart with a preview, and the rule survives a crash", async () => {
+it.runIf(isFull)("creates a rule from a chart with a preview, and the rule survives a crash", async () => {
   const page = await open("#/explore?expr=max(last_over_time(node_load1[1h]))");
   await page.getByRole("link", { name: "Create alert rule" }).click();
   await page.getByLabel("Name", { exact: true }).fill("LoadHigh");
@@ -83,27 +84,33 @@ it("creates a rule from a chart with a preview, and the rule survives a crash", 
     });
 });
 
-it("shows an alert's route and inhibition, and acknowledges and silences it in the token's name", async () => {
-  await site.broker.alerts.editRule({ ...place, rule: { name: "ShopDown", query: "vector(1)" } }, bearing());
-  const page = await open(await alertPath("LoadHigh"));
-  await page.getByRole("region", { name: "Route" }).getByText("shop-on-call").waitFor();
-  await page.getByText("Inhibited", { exact: true }).waitFor();
-  await page.getByRole("link", { name: "ShopDown" }).waitFor();
-  await click(page, "Acknowledge");
-  await page.getByLabel("Comment").fill("looking");
-  await click(page, "Acknowledge");
-  await page.getByText("Acknowledged by Ann").waitFor();
-  expect(await accessibilityProblems(page)).toEqual([]);
-  await click(page, "Unacknowledge");
-  await page.getByRole("dialog").getByRole("button", { name: "Unacknowledge" }).click();
-  await page.getByText("Acknowledged by Ann").waitFor({ state: "detached" });
-  await click(page, "Silence");
-  await page.getByLabel("Comment").fill("deploying");
-  await page.getByRole("button", { name: /^Silence for/ }).click();
-  await page.getByText("deploying — Ann").waitFor();
-});
+it.runIf(isFull)(
+  "shows an alert's route and inhibition, and acknowledges and silences it in the token's name",
+  async () => {
+    await site.broker.alerts.editRule(
+      { ...place, rule: { name: "ShopDown", query: "vector(1)" } },
+      bearing(),
+    );
+    const page = await open(await alertPath("LoadHigh"));
+    await page.getByRole("region", { name: "Route" }).getByText("shop-on-call").waitFor();
+    await page.getByText("Inhibited", { exact: true }).waitFor();
+    await page.getByRole("link", { name: "ShopDown" }).waitFor();
+    await click(page, "Acknowledge");
+    await page.getByLabel("Comment").fill("looking");
+    await click(page, "Acknowledge");
+    await page.getByText("Acknowledged by Ann").waitFor();
+    expect(await accessibilityProblems(page)).toEqual([]);
+    await click(page, "Unacknowledge");
+    await page.getByRole("dialog").getByRole("button", { name: "Unacknowledge" }).click();
+    await page.getByText("Acknowledged by Ann").waitFor({ state: "detached" });
+    await click(page, "Silence");
+    await page.getByLabel("Comment").fill("deploying");
+    await page.getByRole("button", { name: /^Silence for/ }).click();
+    await page.getByText("deploying — Ann").waitFor();
+  },
+);
 
-it("edits and deletes a rule, but does not overwrite another user's change", async () => {
+it.runIf(isFull)("edits and deletes a rule, but does not overwrite another user's change", async () => {
   const page = await open("#/alerts/rules/console/console/LoadHigh");
   await page.getByRole("link", { name: "Edit" }).click();
   await page.getByLabel("Threshold").fill("99");
@@ -125,25 +132,28 @@ it("edits and deletes a rule, but does not overwrite another user's change", asy
   site.visitor.excuse(/409/);
 });
 
-it("keeps an unsaved rule through a lost response and a new sign-in, until it is cancelled", async () => {
-  const page = await open("#/alerts/rules/new?expr=node_load1");
-  await page.getByLabel("Name", { exact: true }).fill("Unsaved");
-  await page.getByLabel("Threshold").fill("42");
-  await page.route("**/EditRule", (route) => route.abort());
-  await click(page, "Save rule");
-  await page.getByText("The broker did not confirm the change").waitFor();
-  await page.context().clearCookies();
-  await signIn(page);
-  await page.getByText("Your unsaved changes were restored.").waitFor();
-  expect(await page.getByLabel("Threshold").inputValue()).toBe("42");
-  await page.getByRole("link", { name: "Cancel" }).click();
-  await page.getByRole("link", { name: "New rule" }).waitFor();
-  await page.goBack();
-  expect(await page.getByLabel("Threshold").inputValue()).toBe("");
-  site.visitor.excuse(/401|ERR_FAILED/);
-});
+it.runIf(isFull)(
+  "keeps an unsaved rule through a lost response and a new sign-in, until it is cancelled",
+  async () => {
+    const page = await open("#/alerts/rules/new?expr=node_load1");
+    await page.getByLabel("Name", { exact: true }).fill("Unsaved");
+    await page.getByLabel("Threshold").fill("42");
+    await page.route("**/EditRule", (route) => route.abort());
+    await click(page, "Save rule");
+    await page.getByText("The broker did not confirm the change").waitFor();
+    await page.context().clearCookies();
+    await signIn(page);
+    await page.getByText("Your unsaved changes were restored.").waitFor();
+    expect(await page.getByLabel("Threshold").inputValue()).toBe("42");
+    await page.getByRole("link", { name: "Cancel" }).click();
+    await page.getByRole("link", { name: "New rule" }).waitFor();
+    await page.goBack();
+    expect(await page.getByLabel("Threshold").inputValue()).toBe("");
+    site.visitor.excuse(/401|ERR_FAILED/);
+  },
+);
 
-it("keeps an unsaved board through a reload, but not after signing out", async () => {
+it.runIf(isFull)("keeps an unsaved board through a reload, but not after signing out", async () => {
   const boards = createClient(BoardService, site.broker.transport);
   await boards.createBoard({ name: "Load", charts: [{ title: "Load", query: "node_load1" }] }, bearing());
   const page = await open("#/boards/Load");
@@ -162,7 +172,7 @@ it("keeps an unsaved board through a reload, but not after signing out", async (
   site.visitor.excuse(/401/);
 });
 
-it("sorts the rules of all groups by cost", async () => {
+it.runIf(isFull)("sorts the rules of all groups by cost", async () => {
   const page = await open("#/alerts/rules");
   await page.getByRole("radio", { name: "By cost" }).check();
   const cells = page.getByRole("table", { name: "Most expensive rules" }).locator("data");
@@ -172,7 +182,7 @@ it("sorts the rules of all groups by cost", async () => {
   expect(costs).toEqual([...costs].sort((a, b) => b - a));
 });
 
-it("has a Chinese summary for each starter rule", async () => {
+it.runIf(isFull)("has a Chinese summary for each starter rule", async () => {
   const page = await open(await alertPath("MonWatchdog"), "zh-CN");
   await page.getByText("此告警始终触发").waitFor();
   const format = new Format("zh", "UTC", Date.now);

@@ -5,6 +5,7 @@ import { expect, it, vi } from "vitest";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { setUpSite } from "./support/site.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const site = setUpSite({ args: ["--set", "alerts.everyMs=1s", "--set", "alerts.starterRules=false"] });
 
 /** The buttons that change nothing on the broker. A new button fails the test until it is listed here or hidden from readers. */
@@ -47,47 +48,51 @@ function buttonsOf(page: Page): Promise<string[]> {
     .evaluateAll((buttons) => buttons.map((each) => each.ariaLabel ?? each.textContent.trim()));
 }
 
-it("shows a reader no control that they cannot use, in any view", { timeout: 300_000 }, async () => {
-  const fingerprint = await createChangeables();
-  const adminToken = (await site.broker.admin.createToken({ role: AccessRole.ADMIN })).token;
-  const headers = { authorization: `Bearer ${adminToken}` };
-  const readerToken = (await site.broker.admin.createToken({ role: AccessRole.READER }, { headers })).token;
-  const [admin, reader] = await Promise.all([signIn(adminToken), signIn(readerToken)]);
-  // From here on, a request that the broker refuses fails the test.
-  site.visitor.excuse(/401/);
+it.runIf(isFull)(
+  "shows a reader no control that they cannot use, in any view",
+  { timeout: 300_000 },
+  async () => {
+    const fingerprint = await createChangeables();
+    const adminToken = (await site.broker.admin.createToken({ role: AccessRole.ADMIN })).token;
+    const headers = { authorization: `Bearer ${adminToken}` };
+    const readerToken = (await site.broker.admin.createToken({ role: AccessRole.READER }, { headers })).token;
+    const [admin, reader] = await Promise.all([signIn(adminToken), signIn(readerToken)]);
+    // From here on, a request that the broker refuses fails the test.
+    site.visitor.excuse(/401/);
 
-  const views: [route: string, content: string, adminsControl?: RegExp][] = [
-    ["/", "Host map"],
-    ["/hosts", "db-us-01"],
-    ["/hosts/db-eu-01", "Hot", /maintenance/i],
-    ["/explore?expr=node_load1", "db-us-01", /^Pin to board/],
-    ["/boards", "Shop", /^Import/],
-    ["/boards/Shop", "db-us-01", /^Delete/],
-    ["/changes", "series"],
-    ["/alerts", "Hot", /^Silence/],
-    [`/alerts/${fingerprint}`, "vector(1)", /^Silence/],
-    ["/alerts/rules", "Quiet"],
-    ["/alerts/rules/new", "Only operators and admins", /^Save rule/],
-    ["/alerts/rules/shop/shop/Hot", "Pending period"],
-    ["/alerts/silences", "planned work", /^End/],
-    ["/alerts/deliveries", "Receiver", /test/i],
-    ["/cluster", "This broker is standalone"],
-    ["/settings/storage", "Largest metrics", /^Create token/],
-    ["/settings/add-host", "Ask an admin for one", /^Create agent token/],
-    ["/settings/intake", "Nothing was rejected"],
-    ["/settings/tokens", "This page needs an admin's token", /^Revoke/],
-    ["/settings/configuration", "This page needs an admin's token", /^Set /],
-  ];
-  for (const [route, content, adminsControl] of views) {
-    await reader.goto(`${site.broker.httpUrl}/#${route}`);
-    if (adminsControl !== undefined) {
-      await admin.goto(reader.url());
-      await admin.getByRole("main").getByRole("button", { name: adminsControl }).first().waitFor();
+    const views: [route: string, content: string, adminsControl?: RegExp][] = [
+      ["/", "Host map"],
+      ["/hosts", "db-us-01"],
+      ["/hosts/db-eu-01", "Hot", /maintenance/i],
+      ["/explore?expr=node_load1", "db-us-01", /^Pin to board/],
+      ["/boards", "Shop", /^Import/],
+      ["/boards/Shop", "db-us-01", /^Delete/],
+      ["/changes", "series"],
+      ["/alerts", "Hot", /^Silence/],
+      [`/alerts/${fingerprint}`, "vector(1)", /^Silence/],
+      ["/alerts/rules", "Quiet"],
+      ["/alerts/rules/new", "Only operators and admins", /^Save rule/],
+      ["/alerts/rules/shop/shop/Hot", "Pending period"],
+      ["/alerts/silences", "planned work", /^End/],
+      ["/alerts/deliveries", "Receiver", /test/i],
+      ["/cluster", "This broker is standalone"],
+      ["/settings/storage", "Largest metrics", /^Create token/],
+      ["/settings/add-host", "Ask an admin for one", /^Create agent token/],
+      ["/settings/intake", "Nothing was rejected"],
+      ["/settings/tokens", "This page needs an admin's token", /^Revoke/],
+      ["/settings/configuration", "This page needs an admin's token", /^Set /],
+    ];
+    for (const [route, content, adminsControl] of views) {
+      await reader.goto(`${site.broker.httpUrl}/#${route}`);
+      if (adminsControl !== undefined) {
+        await admin.goto(reader.url());
+        await admin.getByRole("main").getByRole("button", { name: adminsControl }).first().waitFor();
+      }
+      await reader.getByRole("main").getByText(content).first().waitFor({ state: "attached" });
+      expect(
+        (await buttonsOf(reader)).filter((name) => !READ_ONLY.test(name)),
+        route,
+      ).toEqual([]);
     }
-    await reader.getByRole("main").getByText(content).first().waitFor({ state: "attached" });
-    expect(
-      (await buttonsOf(reader)).filter((name) => !READ_ONLY.test(name)),
-      route,
-    ).toEqual([]);
-  }
-});
+  },
+);

@@ -12,6 +12,7 @@ import { messages } from "../src/targets/messages.ts";
 import { accessibilityProblems, overflowPx, screenshot } from "./support/inspection.ts";
 import { setUpSite } from "./support/site.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const site = setUpSite({ hasFleet: false });
 
 function targetOf(port: number, lastError = ""): object {
@@ -28,7 +29,7 @@ function targetOf(port: number, lastError = ""): object {
   };
 }
 
-it("leads from a failing source to each target's state, error and labels", async () => {
+it.runIf(isFull)("leads from a failing source to each target's state, error and labels", async () => {
   const dropped = {
     job: "node",
     state: "TARGET_STATE_DROPPED",
@@ -64,7 +65,7 @@ it("leads from a failing source to each target's state, error and labels", async
   await expect.poll(() => overflowPx(page)).toBe(0);
 });
 
-it("shows the targets of a real agent in both languages", { timeout: 120_000 }, async () => {
+it.runIf(isFull)("shows the targets of a real agent in both languages", { timeout: 120_000 }, async () => {
   await using exporter = createServer(({ url }, response) =>
     url === "/metrics" ? response.end("orders 1\n") : response.writeHead(503).end(),
   );

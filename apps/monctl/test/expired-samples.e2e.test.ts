@@ -18,14 +18,12 @@ async function monctl({ address }: BrokerProcess, ...args: string[]): Promise<st
   return stdout;
 }
 
-const deployments = [
-  ["a cluster", cluster, undefined],
-  ["a broker with the plain layout", [], "plain"],
+it.runIf(isFull).each([
   ["a standalone broker", [], undefined],
+  ["a cluster", cluster, undefined],
   ["a cluster with Redis", cluster, "packed"],
-] as const;
-
-it.each(deployments.slice(0, isFull ? undefined : 2))(
+  ["a broker with the plain layout", [], "plain"],
+])(
   "two backups of %s restore what expired between them, and not what was deleted",
   { timeout: 300_000 },
   async (_, mode, layout) => {

@@ -12,6 +12,7 @@ import { until } from "../../../tools/harness/until.ts";
 import { startDeployment } from "./support/deployments.ts";
 import { runToEnd } from "./support/run.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const binary = (program: string, name: string): string => join(programFolder(program), "bin", name);
 
 /** Runs vmctl in a terminal, without which version 1.79 does not start. @throws with its output when it fails */
@@ -156,7 +157,7 @@ function comparable(result: object): unknown {
   );
 }
 
-describe.each(["Prometheus", "VictoriaMetrics"])("a real %s", { timeout: 300_000 }, (kind) => {
+describe.runIf(isFull).each(["Prometheus", "VictoriaMetrics"])("a real %s", { timeout: 300_000 }, (kind) => {
   const source = (): string => (kind === "Prometheus" ? prometheus : victoria);
 
   it("gives the same query results as mon after monctl import", async () => {
@@ -193,22 +194,32 @@ describe.each(["Prometheus", "VictoriaMetrics"])("a real %s", { timeout: 300_000
   });
 });
 
-it("vmctl vm-native copies exactly the samples within its time filter", { timeout: 300_000 }, async () => {
-  await using broker = await BrokerProcess.start();
-  const seconds = Array.from({ length: 50 }, (_, i) => Math.floor(times.ended) - 3_000 + 60 * i);
-  const body = seconds.map((second, i) => `power ${i} ${second}000\n`).join("");
-  await fetch(`${victoria}/api/v1/import/prometheus`, { method: "POST", body });
-  const samplesIn = async (url: string) => Object.values(await ask(url, "power[1h]", times.ended)).flat();
-  await until("the samples", async () => {
-    await fetch(`${victoria}/internal/force_flush`);
-    return (await samplesIn(victoria)).length === seconds.length;
-  });
-  await vmctl(
-    "vm-native",
-    `--vm-native-src-addr=${victoria}`,
-    `--vm-native-dst-addr=${broker.httpUrl}`,
-    `--vm-native-filter-time-start=${seconds[10]}`,
-    `--vm-native-filter-time-end=${seconds[29]}`,
-  );
-  expect(await samplesIn(broker.httpUrl)).toEqual(seconds.map((second, i) => [second, `${i}`]).slice(10, 30));
-});
+it.runIf(isFull)(
+  "vmctl vm-native copies exactly the samples within its time filter",
+  { timeout: 300_000 },
+  async () => {
+    await using broker = await BrokerProcess.start();
+    const seconds = Array.from({ length: 50 }, (_, i) => Math.floor(times.ended) - 3_000 + 60 * i);
+    const body = seconds.map((second, i) => `power ${i} ${second}000\n`).join("");
+    await fetch(`${victoria}/api/v1/import/prometheus`, { method: "POST", body });
+    const samplesIn = async (url: string) => Object.values(await ask(url, "power[1h]", times.ended)).flat();
+    await until("the samples", async () => {
+      await fetch(`${victoria}/internal/force_flush`);
+      // vmctl first lists the names of the metrics, which can lag behind the samples.
+      const names = await fetch(
+        `${victoria}/api/v1/label/__name__/values?start=${seconds[10]}&end=${seconds[29]}`,
+      );
+      return (await names.text()).includes("power") && (await samplesIn(victoria)).length === seconds.length;
+    });
+    await vmctl(
+      "vm-native",
+      `--vm-native-src-addr=${victoria}`,
+      `--vm-native-dst-addr=${broker.httpUrl}`,
+      `--vm-native-filter-time-start=${seconds[10]}`,
+      `--vm-native-filter-time-end=${seconds[29]}`,
+    );
+    expect(await samplesIn(broker.httpUrl)).toEqual(
+      seconds.map((second, i) => [second, `${i}`]).slice(10, 30),
+    );
+  },
+);

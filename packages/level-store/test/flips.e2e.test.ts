@@ -7,6 +7,7 @@ import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { report } from "./contents.ts";
 import { flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const hostIds = ["host-0", "host-1", "host-2"];
 
 /** Writes two blocks of each host into chunks or segments, and a little into the journal. */
@@ -49,7 +50,7 @@ async function outcomesOf({
     scratch: await temporaryDirectory(),
     hostIds,
     pattern,
-    flips: seededCount(Math.ceil(flips / 2), 3 * flips),
+    flips: seededCount(flips, 3 * flips),
     hasChunks,
     seed: Number(process.env.SEED ?? 5),
     options: { writeBufferBytes: 65_536, compression, openCheckBytes },
@@ -111,7 +112,7 @@ const kinds: readonly (readonly [string, Flips, readonly string[]])[] = [
   ["HIGHWATER and the lock", { pattern: "^(HIGHWATER|lock.*)$", flips: 4 }, ["whole, named", "whole"]],
 ];
 
-it.each(kinds)(
+it.runIf(isFull).each(kinds)(
   "serves all but what a flipped bit was in, and names that, whichever byte of %s it is (P7)",
   async (_, flips, expected) => {
     const outcomes = await outcomesOf(flips);

@@ -209,45 +209,49 @@ function interruptionOf(tag: string): RegExp {
   return new RegExp(`slot ${slotOf(tag)} was interrupted.*redis-cli --cluster fix`);
 }
 
-test("when the source of the manifest's half-moved slot dies, the slot is refused until it is repaired, and nothing is lost (P3, P5)", async () => {
-  const own = await startOwnCluster();
-  const first = await openStore({ servers: optionsOf(own) });
-  await store(first, report("h", nowMs, { a: 0 }));
-  await first.pack(allTime.endMs);
-  await store(first, report("h", nowMs + 1, { a: 1 }));
-  const migration = migrationOf(own, first.servers!, manifestTag);
-  const successor = await replicaOf(own, migration.source);
-  await moveSome(migration, /:journal:|:manifest:/);
-  const keysOn = async (server: RedisServer): Promise<string[]> =>
-    ((await admin(server, "KEYS", `*{${manifestTag}}*`)) as Uint8Array[]).map(textOf).sort();
-  const left = await keysOn(successor);
-  await migration.source.kill();
+test.runIf(isFull)(
+  "when the source of the manifest's half-moved slot dies, the slot is refused until it is repaired, and nothing is lost (P3, P5)",
+  async () => {
+    const own = await startOwnCluster();
+    const first = await openStore({ servers: optionsOf(own) });
+    await store(first, report("h", nowMs, { a: 0 }));
+    await first.pack(allTime.endMs);
+    await store(first, report("h", nowMs + 1, { a: 1 }));
+    const migration = migrationOf(own, first.servers!, manifestTag);
+    const successor = await replicaOf(own, migration.source);
+    await moveSome(migration, /:journal:|:manifest:/);
+    const keysOn = async (server: RedisServer): Promise<string[]> =>
+      ((await admin(server, "KEYS", `*{${manifestTag}}*`)) as Uint8Array[]).map(textOf).sort();
+    const left = await keysOn(successor);
+    await migration.source.kill();
 
-  const cause = interruptionOf(manifestTag);
-  const next = report("h", nowMs + 2, { a: 2 });
-  const isRefused = async (one: RedisStore): Promise<boolean> => {
-    const [result] = await one.write([next]);
-    expect(result).toMatchObject({ status: "retry" });
-    return result!.status === "retry" && cause.test(result!.reason);
-  };
-  await until("the refusal", () => isRefused(first));
-  const second = await whenAvailable(() => openStore({ servers: optionsOf(own) }));
-  for (const one of [first, second]) {
-    await until("the refusal", () => isRefused(one));
-    expect(await one.stats()).toMatchObject({ unavailable: expect.stringMatching(cause), damage: [] });
-    expect(await valuesOf(one).then(({ missing }) => String(missing), String)).toMatch(cause);
-  }
-  expect(await keysOn(successor)).toEqual(left);
+    const cause = interruptionOf(manifestTag);
+    const next = report("h", nowMs + 2, { a: 2 });
+    const isRefused = async (one: RedisStore): Promise<boolean> => {
+      const [result] = await one.write([next]);
+      expect(result).toMatchObject({ status: "retry" });
+      return result!.status === "retry" && cause.test(result!.reason);
+    };
+    await until("the refusal", () => isRefused(first));
+    const second = await whenAvailable(() => openStore({ servers: optionsOf(own) }));
+    for (const one of [first, second]) {
+      await until("the refusal", () => isRefused(one));
+      expect(await one.stats()).toMatchObject({ unavailable: expect.stringMatching(cause), damage: [] });
+      expect(await valuesOf(one).then(({ missing }) => String(missing), String)).toMatch(cause);
+    }
+    expect(await keysOn(successor)).toEqual(left);
 
-  await migration.source.start();
-  await fixCluster(successor);
-  for (const one of [first, second]) {
-    await until("a write", async () => (await one.write([next]))[0]!.status === "stored");
-    expect(await whenAvailable(() => valuesOf(one))).toEqual({ "h a": [0, 1, 2] });
-    await one.checkForLosses();
-    expect(await one.lossRecords()).toEqual([]);
-  }
-}, 120_000);
+    await migration.source.start();
+    await fixCluster(successor);
+    for (const one of [first, second]) {
+      await until("a write", async () => (await one.write([next]))[0]!.status === "stored");
+      expect(await whenAvailable(() => valuesOf(one))).toEqual({ "h a": [0, 1, 2] });
+      await one.checkForLosses();
+      expect(await one.lossRecords()).toEqual([]);
+    }
+  },
+  120_000,
+);
 
 test.runIf(isFull)(
   "after a planned failover of the source, both layouts refuse a half-moved slot with a mark, and record no loss (P3, R27)",

@@ -11,10 +11,11 @@ import { contentOf, EngineProcess, keptMs, report, t0, whenAvailable } from "./s
 import { admin, optionsOf, textOf } from "./support/servers.ts";
 import { compareWithModel } from "./support/sharing-model.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const makers = [0, 1, 2].map(() => new ChunkMaker());
 afterAll(() => Promise.all(makers.map((maker) => maker.close())));
 
-describe.each(["sentinel", "cluster"] as const)("%s", (kind) => {
+describe.runIf(isFull).each(["sentinel", "cluster"] as const)("%s", (kind) => {
   let deployment: RedisDeployment;
   beforeAll(async () => {
     deployment = await startDeployment(kind);
@@ -22,7 +23,7 @@ describe.each(["sentinel", "cluster"] as const)("%s", (kind) => {
   afterAll(() => deployment.stop());
 
   const first = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-  it.each(Array.from({ length: seededCount(1, 20) }, (_, i) => first + i))(
+  it.each(Array.from({ length: seededCount(kind === "cluster" ? 4 : 1, 20) }, (_, i) => first + i))(
     "three processes equal a store in memory (P3, P5, P9), seed %i",
     (seed) => compareWithModel({ servers: optionsOf(deployment), makers }, seed, seededCount(15, 30)),
     120_000,

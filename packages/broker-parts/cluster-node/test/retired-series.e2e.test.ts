@@ -28,6 +28,7 @@ import { createRandom } from "../../../../tools/bench/random.ts";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 
+const isFull = process.env.MON_TEST === "full";
 const ids = ["a", "b", "c"];
 const hostIds = ["node-1", "node-2", "node-3", "node-4"];
 const t0 = 1_700_000_000_000;
@@ -134,9 +135,9 @@ async function samplesOf(hosts: AsyncIterable<HostRuns>) {
   return lines.sort();
 }
 
-const seeds = process.env.MON_TEST === "full" ? [1, 2, 3, 4, 5, 6] : [1];
+const seeds = [1, 2, 3, 4, 5, 6];
 
-it.each(seeds)(
+it.runIf(isFull).each(seeds)(
   "R23: a cluster has its retired series through failures and handoffs (seed %i)",
   async (seed) => {
     const random = createRandom(seed);

@@ -2,6 +2,8 @@ import { expect, it } from "vitest";
 import { plantedBugs } from "./planted-bugs.ts";
 import { type SimulationResult, simulate } from "./simulation.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 /** Tries seeds until one finds a violation. A fixed seed could stop working when a code change alters the random sequence. */
 async function firstFound(
   from: number,
@@ -13,7 +15,7 @@ async function firstFound(
   return undefined;
 }
 
-it.each(plantedBugs)(
+it.runIf(isFull).each(plantedBugs)(
   "$rule: the simulation notices when $name (P3, R21)",
   async ({ seed: from, plant, options, sound }) => {
     const unplant = plant?.();
