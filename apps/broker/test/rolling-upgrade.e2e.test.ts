@@ -18,7 +18,7 @@ const scrapedHosts = Array.from({ length: 10 }, (_, i) => `node-${i}`);
 const hourMs = 3_600_000;
 const startMs = Date.now() - 6 * hourMs;
 /** A broker checks once a minute whether it may upgrade its directory. */
-const timeout = isFull ? 1_200_000 : 600_000;
+const timeout = 1_200_000;
 const waitingLong = { timeout: 300_000, interval: 1_000 };
 
 /** Writes reports through all brokers in turn, and remembers those that were acknowledged. */
@@ -252,7 +252,7 @@ async function startOnRedis(stack: AsyncDisposableStack, layout: string) {
 it("a rolling upgrade from the last release of brokers that share a plain Redis loses nothing (P3, P5, P9)", {
   timeout,
 }, async ({ skip }) => {
-  skip(process.env.MON_TEST !== "full", "runs in test:full");
+  skip(!isFull, "runs in test:full");
   skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
   await using stack = new AsyncDisposableStack();
   const { writer, restart, expectLateWrites, expectDelete, expectAll } = await startOnRedis(stack, "plain");
@@ -270,7 +270,7 @@ it.for(["after one has waited", "at once"])(
   "brokers that share a packed Redis migrate it when all are upgraded %s, and no cached result is stale (P3, P5, P9)",
   { timeout },
   async (procedure, { skip }) => {
-    skip(process.env.MON_TEST !== "full", "runs in test:full");
+    skip(!isFull, "runs in test:full");
     skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
     await using stack = new AsyncDisposableStack();
     const { old, cluster, writer, expectLateWrites, expectDelete, expectAll } = await startOnRedis(

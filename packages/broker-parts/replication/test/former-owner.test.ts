@@ -68,7 +68,7 @@ it("a value that only the new owners refuse is reported as rejected only if no q
 
 it.each([
   ["is newer than the change", 0, { timestampMs: atMs + 5_001 }],
-  ["asks for no comparison, and of which an owner stays,", 1, { conflictCheck: undefined }],
+  ["asks for no comparison and keeps one of its owners", 1, { conflictCheck: undefined }],
 ])("a fragment that %s goes only to its new owners", async (_, staying, changes) => {
   const { next, stored, write } = changingCluster(staying);
   await write(5, changes);
